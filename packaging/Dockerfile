@@ -21,12 +21,19 @@ FROM ${BASE} AS product
 COPY --from=source /source/build/dist/highwater /opt/highwater
 RUN cd /opt/highwater && rm -r docs share/man share/helm share/monitoring share/bash-completion share/zsh SHA256SUMS ./*.md && gzip -n licenses/*.txt
 
+# The usual collation of PostgreSQL, by which SQL orders its text.
+FROM ${BASE} AS locale
+RUN apt-get update \
+ && DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends locales \
+ && localedef --no-archive -i en_US -f UTF-8 en_US.UTF-8
+
 FROM ${BASE}
 # Commands and health checks that were written for the other images use these programs, and expect sh to be bash.
 RUN apt-get update \
  && DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends ca-certificates curl ncat procps tzdata wget \
  && rm -rf /var/lib/apt/lists/* /var/cache/apt/archives/*.deb /var/cache/apt/*.bin /var/cache/debconf/*-old \
  && ln -sf bash /bin/sh
+COPY --from=locale /usr/lib/locale/en_US.utf8 /usr/lib/locale/en_US.utf8
 COPY --from=product /opt/highwater /opt/highwater
 COPY packaging/*.properties /etc/highwater/
 COPY packaging/container-entrypoint.sh /opt/highwater/libexec/

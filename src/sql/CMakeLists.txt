@@ -5,7 +5,7 @@ highwater_compile_together(sql_queries sql/catalog sql/engine sql/execution sql/
 highwater_compile_together(sql_service sql/runtime sql/server sql/shell sql/testing)
 
 highwater_module(sql/syntax COLD)
-highwater_module(sql/types DEPS common/foundation/crypto common/foundation/json serde/data serde/datetime sql/syntax)
+highwater_module(sql/types DEPS common/foundation/crypto common/foundation/json serde/data serde/datetime sql/syntax LIBRARIES PkgConfig::ICU)
 highwater_module(sql/functions
   DEPS common/foundation/crypto common/foundation/json common/foundation/regex common/http serde/datetime serde/plain sql/types
   LIBRARIES PkgConfig::XXHASH)

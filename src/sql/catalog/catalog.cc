@@ -2,6 +2,7 @@
 
 #include "common/foundation/base/nearest_word.h"
 #include "sql/expression/captured_operands.h"
+#include "sql/types/collation.h"
 #include "sql/types/database_type.h"
 
 namespace highwater::sql {
@@ -35,7 +36,14 @@ SqlResult<Columns> Catalog::resolve(const std::vector<ColumnDefinition>& definit
   };
   Columns columns;
   for (const ColumnDefinition& column : definitions) {
-    HW_ASSIGN(const Type type, resolve_type(column.type, with_postgres_names));
+    HW_ASSIGN(Type type, resolve_type(column.type, with_postgres_names));
+    if (!column.collation.empty() && column.collation != "default") {
+      if (!has_text(type)) return invalid("COLLATE applies to text, not to " + type.text() + ".", column.position);
+      if (const Result<Collator> collator = Collator::open(column.collation); !collator)
+        return invalid("This server cannot use that collation, because " + collator.error().text + ".",
+                       column.position);
+      type = type.with_collation({column.collation, Collation::Origin::column});
+    }
     columns.push_back(
         {column.name, type, column.role == ColumnRole::primary_key ? ColumnRole::key : column.role, column.header_key});
   }

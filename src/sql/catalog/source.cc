@@ -40,6 +40,13 @@ std::string stored_type_name(const Type& type) {
 
 }  // namespace
 
+std::string default_collation(const Columns& columns) {
+  for (const Column& column : columns)
+    if (const Collation& it = column.type.collation(); it.origin == Collation::Origin::database && !it.name.empty())
+      return it.name;
+  return {};
+}
+
 std::string format_name(FormatKind kind) { return std::string(format_names[std::to_underlying(kind)]); }
 
 SqlResult<FormatKind> parse_format(std::string_view name, Position position) {
@@ -154,6 +161,13 @@ Json source_to_json(const Source& source) {
   for (const Column& column : source.columns)
     if (const std::string name = stored_type_name(column.type); !name.empty()) types.add(column.name, name);
   if (types.size() > 0) json.add("databaseTypes", std::move(types));
+  const Collation usual{default_collation(source.columns)};
+  Json collations = Json::object();
+  for (const Column& column : source.columns)
+    if (const Collation& own = column.type.collation(); own != usual && !own.name.empty())
+      collations.add(column.name, own.name);
+  if (!usual.name.empty()) json.add("collation", usual.name);
+  if (collations.size() > 0) json.add("collations", std::move(collations));
   return json;
 }
 
@@ -178,6 +192,11 @@ SqlResult<Source> source_from_json(const Json& json) {
   HW_ASSIGN(source.columns, parse_schema(json["schema"].text()));
   for (Column& column : source.columns)
     column.type = column.type.with_database_type(parse_database_type(json["databaseTypes"][column.name].text()));
+  for (Column& column : source.columns) {
+    const Json* own = json["collations"].find(column.name);
+    column.type = column.type.with_collation(own != nullptr ? Collation{own->text(), Collation::Origin::column}
+                                                            : Collation{json["collation"].text()});
+  }
   HW_ASSIGN(source.key_format, format_from_json(json["key"]));
   HW_ASSIGN(source.value_format, format_from_json(json["value"]));
   if (const Json* window = json.find("window")) {

@@ -48,6 +48,8 @@ struct Column {
 using Columns = std::vector<Column>;
 
 Columns with_role(const Columns& columns, ColumnRole role);
+// That of the database from which they come, or nothing.
+std::string default_collation(const Columns& columns);
 // "`ID` INTEGER KEY, `NAME` STRING"
 std::string schema_text(std::span<const Column> columns);
 // The inverse of schema_text(), without custom types.

@@ -11,6 +11,7 @@
 #include "sql/engine/compatibility.h"
 #include "sql/expression/captured_operands.h"
 #include "sql/plan/change_events.h"
+#include "sql/types/collation.h"
 #include "sql/types/database_type.h"
 #include "sql/types/interval_value.h"
 #include "sql/types/microseconds.h"
@@ -41,6 +42,7 @@ std::string_view difference_of(DatabaseType::Kind kind) {
     case ordered_enum:
     case system:
     case vector:
+    case sort_key:
       break;
     case unknown:
       return "no change event has shown the database type yet, so comparisons may differ. Once the topic has an event, "
@@ -49,8 +51,8 @@ std::string_view difference_of(DatabaseType::Kind kind) {
       return "the database ignores case or accents, but comparisons, joins and groups here do not. Use LOWER() on both "
              "sides.";
     case enumeration:
-      return "the database orders an enum as it was declared, but here it is ordered as text. To get the declared "
-             "order, order by a CASE expression.";
+      return "the database orders an enum as it was declared, but the events lack that order. To get it, order by a "
+             "CASE expression.";
     case money:
       return "the database rounds products and quotients of money to cents, but this server does not. To get the same "
              "results, use ROUND().";
@@ -63,7 +65,7 @@ std::string_view difference_of(DatabaseType::Kind kind) {
       return text;
     }
     case opaque:
-      return "the database compares these values by the rules of their data type, but this server compares them as "
+      return "the database compares these values by the rules of their data type, but this server only knows their "
              "text.";
     case mysql_text:
       return "MySQL's usual collations ignore case, accents and often trailing spaces, and order an ENUM as it was "
@@ -75,7 +77,11 @@ std::string_view difference_of(DatabaseType::Kind kind) {
 std::vector<std::string> column_warnings(const Source& table, const Columns& columns) {
   std::map<std::string_view, std::string> names;
   for (const Column& column : columns) {
-    if (is_interval_text(column.type)) continue;
+    const std::string& collation = column.type.collation().name;
+    const bool is_collated = column.type.database_type().kind == DatabaseType::Kind::mysql_text
+                                 ? !collation.empty()
+                                 : ignores_spelling(collation);
+    if (is_interval_text(column.type) || is_collated) continue;
     std::string_view difference = difference_of(column.type.database_type().kind);
     if (difference.empty()) continue;
     // The table has the type, and only the query's rules lack it.
@@ -143,7 +149,8 @@ void add_declared_types(Source& table, const std::vector<ColumnDefinition>& decl
     const auto column = std::ranges::find(table.columns, definition.name, &Column::name);
     if (!type || catalog.types.contains(definition.type.name) || column == table.columns.end()) continue;
     const Kind shown = column->type.database_type().kind;
-    if (shown == Kind::none || shown == Kind::unknown || (shown == Kind::json && is_jsonb(*type))) column->type = *type;
+    if (shown == Kind::none || shown == Kind::unknown || (shown == Kind::json && is_jsonb(*type)))
+      column->type = type->with_collation(column->type.collation());
   }
 }
 
@@ -156,9 +163,11 @@ std::optional<Source> with_new_types(const Source& table, const Columns& sampled
     const bool has_new_labels =
         is_enum(column.type) && is_enum(now->type) && !orders_all_labels(column.type, now->type.database_type().labels);
     // The store of a SOURCE TABLE has its columns' types.
-    if (!has_new_labels && (table.read_only || !is_finer(column.type, now->type))) continue;
+    const bool has_new_type = has_new_labels || (!table.read_only && is_finer(column.type, now->type));
+    const Collation& collation = (now->type.collation().name.empty() ? column : *now).type.collation();
+    if (!has_new_type && collation == column.type.collation()) continue;
     if (!changed) changed = table;
-    changed->columns[i].type = now->type;
+    changed->columns[i].type = (has_new_type ? *now : column).type.with_collation(collation);
   }
   return changed;
 }
@@ -184,19 +193,16 @@ std::vector<std::string> captured_table_warnings(const Source& table) {
       return type.database_type().is_computable() ? Kind::none : type.database_type().kind;
     });
   };
-  if (has_type(TypeKind::string)) {
+  const auto has_collation = [](const Column& it) { return !it.type.collation().name.empty(); };
+  if (has_type(TypeKind::string) && std::ranges::none_of(table.columns, has_collation)) {
     warnings.emplace_back(
-        "Strings are ordered by their UTF-16 codes, so <, MIN, MAX and ORDER BY may differ from the database's "
-        "collation.");
-    if (count(Kind::padded) > 0)
-      warnings.back() += " A char(n) is returned and joined as if it were cast to text, without its padding.";
+        "The events name no collation, so text is ordered as in \"C\". If the database has another one, declare the "
+        "columns with COLLATE.");
     if (count(Kind::none) == std::ssize(table.columns))
-      warnings.back() +=
-          " If Debezium or an earlier release wrote the last event, a char(n) keeps its padding: use RTRIM().";
+      warnings.back() += " If Debezium wrote the last event, a char(n) keeps its padding: use RTRIM().";
   }
-  if (has_type(TypeKind::bytes))
-    warnings.emplace_back(
-        "BYTES are ordered as signed numbers. For the database's order, use FROM_BYTES(column, 'hex').");
+  if (count(Kind::padded) > 0)
+    warnings.emplace_back("A char(n) is returned and joined as if it were cast to text, without its padding.");
   if (const std::string keys = rounded_keys(table); !keys.empty())
     warnings.push_back(
         fmt::format("A row is skipped if its key has more digits than {} can hold. To keep such rows, declare that "

@@ -16,8 +16,8 @@ SqlResult<void> add_database_types(Source& table, const Source* existing, Enviro
 // A column that is declared as JSON, JSONB, UUID or SMALLINT gets that type, unless the events have shown another.
 void add_declared_types(Source& table, const std::vector<ColumnDefinition>& declared, const Catalog& catalog);
 
-// The table with the labels and the microseconds that its columns have in `sampled`. Nothing unless those are new, or a
-// label has moved, so that an older event takes nothing away.
+// The table with the labels, collations and microseconds that its columns have in `sampled`. Nothing unless those are
+// new, or a label has moved, so that an older event takes nothing away.
 std::optional<Source> with_new_types(const Source& table, const Columns& sampled);
 
 // The names of the key columns that may have fewer digits than the database's, or nothing.

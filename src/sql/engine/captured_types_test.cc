@@ -4,10 +4,12 @@
 
 #include <algorithm>
 #include <ostream>
+#include <utility>
 
 #include "sql/engine/engine.h"
 #include "sql/engine/rebuild.h"
 #include "sql/syntax/parser.h"
+#include "sql/types/collation.h"
 #include "sql/types/database_type.h"
 
 namespace highwater::sql {
@@ -63,7 +65,7 @@ TEST_CASE("a query whose rules compare an enum as text advises a new view") {
   fixture.apply(fixture.declare().to_json());
   const auto advises_view = [&](const std::string& create, const std::string& name, bool is_earlier = false) {
     Command command = fixture.prepare(create + " " + name + " AS SELECT id, seats FROM t WHERE mood > 'sad';");
-    command.layout.has_text_types = is_earlier;
+    command.layout.has_text_types = command.layout.has_utf16_order = is_earlier;
     fixture.apply(command.to_json());
     return std::ranges::any_of(captured_input_warnings(*fixture.engine.query_of(name)->plan), [](const auto& warning) {
       return warning.contains("MOOD of T") && warning.contains("create a new materialized view");
@@ -73,6 +75,24 @@ TEST_CASE("a query whose rules compare an enum as text advises a new view") {
   CHECK(advises_view("CREATE MATERIALIZED VIEW", "EARLIER", true));
   CHECK(advises_view("CREATE OR REPLACE MATERIALIZED VIEW", "EARLIER"));
   CHECK(!advises_view("CREATE MATERIALIZED VIEW", "FRESH"));
+}
+
+TEST_CASE("other versions of the collation libraries rebuild only the views that have their keys") {
+  CapturedFixture fixture;
+  fixture.types[1] = Type(TypeKind::string).with_collation({"en-x-icu"});
+  fixture.apply(fixture.declare().to_json());
+  const Command copy = fixture.prepare("CREATE MATERIALIZED VIEW copied AS SELECT id, attrs FROM t;");
+  CHECK(!copy.properties.contains(collation_versions_property));
+  Command command = fixture.prepare("CREATE MATERIALIZED VIEW ends AS SELECT MAX(attrs) AS m FROM t;");
+  CHECK(std::exchange(command.properties.at(collation_versions_property), "ICU 1") == collation_library_versions());
+  fixture.apply(command.to_json());
+  const auto lacking = [&] { return find_inexact_input(fixture.engine.query_of("ENDS")->latest(), fixture.engine); };
+  CHECK(lacking().contains("ICU"));
+  const Command renewal =
+      fixture.engine.prepare_renewal(command.query_id, RenewalCause::inexact_state, fixture, Effects::perform).value();
+  CHECK(renewal.rebuilds);
+  fixture.apply(renewal.to_json());
+  CHECK(lacking().empty());
 }
 
 TEST_CASE("a new label renews the readers of an enum, and rebuilds only those that order it") {

@@ -3,6 +3,7 @@
 #include <fmt/core.h>
 
 #include <algorithm>
+#include <ranges>
 
 #include "sql/plan/final_group.h"
 #include "sql/types/database_type.h"
@@ -171,14 +172,19 @@ std::string widened_column(const Plan& plan, const Source& current) {
   return {};
 }
 
-std::string rounded_column(const Plan& plan, const Source& current) {
+std::string inexact_column(const Plan& plan, const Source& current) {
   for (const Step& step : plan.steps) {
     const auto* read = std::get_if<ReadStep>(&step.operation);
     if (read == nullptr || read->source->name != current.name) continue;
-    for (const Column& column : read->columns)
-      if (const Column* now = current.find(column.name); now != nullptr && is_finer(column.type, now->type))
+    for (const Column& column : read->columns | std::views::reverse)
+      if (const Column* now = current.find(column.name);
+          current.has_envelope && now != nullptr && is_finer(column.type, now->type))
         return column.name;
   }
+  for (const Column& column : plan.rules.is_view ? columns_read(plan, current.name) : Columns())
+    if (const Column* now = current.find(column.name);
+        now != nullptr && column.type.contains(TypeKind::string) && now->type.collation() != column.type.collation())
+      return column.name;
   return {};
 }
 

@@ -20,8 +20,8 @@ bool orders_by_earlier_labels(const Plan& plan, const Source& current);
 Columns columns_read(const Plan& plan, const std::string& source);
 // The name of one that has wider numbers in `current`, or nothing.
 std::string widened_column(const Plan& plan, const Source& current);
-// The name of one whose times have microseconds only in `current`, or nothing.
-std::string rounded_column(const Plan& plan, const Source& current);
+// The name of one that has microseconds only in `current`, or another collation there. Or nothing.
+std::string inexact_column(const Plan& plan, const Source& current);
 // Whether one has another type in `current`.
 bool reads_changed_type(const Plan& plan, const Source& current);
 // Whether a query in ksqlDB's dialect stores the whole rows of a table that has more columns in `current`.

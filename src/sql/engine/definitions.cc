@@ -10,6 +10,7 @@
 #include "sql/engine/with_clause.h"
 #include "sql/formats/view_format.h"
 #include "sql/syntax/parser.h"
+#include "sql/types/collation.h"
 #include "sql/types/interval_value.h"
 #include "sql/types/microseconds.h"
 
@@ -104,7 +105,7 @@ Columns with_earlier_columns(const Source& existing, const Source& inferred) {
 // Producers write times in milliseconds. Those of a captured table get the precision of its events.
 SqlResult<Columns> declared_columns(const Statement& statement, const Catalog& catalog) {
   HW_ASSIGN(Columns columns, catalog.resolve(statement.columns));
-  for (Column& column : columns) column.type = with_milliseconds(column.type);
+  for (Column& column : columns) column.type = with_milliseconds(column.type).with_collation(column.type.collation());
   return columns;
 }
 
@@ -163,6 +164,10 @@ class SourceBuilder {
                                           QueryUse::persistent, &source_, context_.layout));
     const Source& input = *plan->analysis.sources[0].source;
     source_.columns = plan->columns;
+    if (const std::string& usual = plan->rules.expressions.collation; usual != byte_collation)
+      for (Column& column : source_.columns)
+        if (column.type.collation().name.empty() || !column.type.contains(TypeKind::string))
+          column.type = column.type.with_collation({usual});
     if (source_.shown) source_.shown = plan->selected;
     source_.window = plan->window;
     if (source_.is_view) source_.kind = plan->analysis.kind;

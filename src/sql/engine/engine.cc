@@ -19,6 +19,7 @@
 #include "sql/plan/shared_topics.h"
 #include "sql/plan/step_order.h"
 #include "sql/syntax/parser.h"
+#include "sql/types/collation.h"
 #include "sql/types/microseconds.h"
 
 namespace highwater::sql {
@@ -338,6 +339,8 @@ SqlResult<Command> Engine::complete(Command command, const Statement& statement,
   HW_TRY(located(changed.dispatch(statement, stored), statement.position));
   if (const auto started = changed.queries_.find(command.query_id); started != changed.queries_.end()) {
     const bool has_new_state = command.rebuilds || !queries_.contains(command.query_id);
+    note_collation_versions(started->second.latest(), has_new_state ? nullptr : &queries_.at(command.query_id),
+                            command);
     if (has_new_state)
       HW_TRY(located(describe_new_state(*started->second.latest().plan, environment, effects, command),
                      statement.position));

@@ -38,7 +38,7 @@ enum class QueryStage : std::uint8_t {
   building,    // beside the earlier query, into a staging topic
   publishing,  // it answers pull queries, and is paused until the table's topic has its rows
 };
-enum class RenewalCause : std::uint8_t { wider_column, finer_time, added_partitions };
+enum class RenewalCause : std::uint8_t { wider_column, inexact_state, added_partitions };
 
 struct Command {
   // A release that cannot apply a command must stop there, because skipping it would change the ids of later queries.

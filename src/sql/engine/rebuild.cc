@@ -8,6 +8,7 @@
 #include "sql/engine/captured_types.h"
 #include "sql/engine/compatibility.h"
 #include "sql/syntax/parser.h"
+#include "sql/types/collation.h"
 #include "sql/types/microseconds.h"
 
 namespace highwater::sql {
@@ -117,20 +118,33 @@ std::string find_widened_input(const PersistentQuery& query, const Engine& engin
   return {};
 }
 
-std::string find_rounded_input(const PersistentQuery& query, const Engine& engine) {
+void note_collation_versions(const PersistentQuery& query, const PersistentQuery* earlier, Command& command) {
+  command.properties.erase(collation_versions_property);
+  if (const auto& has_keys = query.plan->rules.expressions.has_library_keys; !has_keys || !*has_keys) return;
+  const std::string current = collation_library_versions();
+  command.properties[collation_versions_property] =
+      earlier != nullptr ? property_or(earlier->properties, collation_versions_property, current) : current;
+}
+
+std::string find_inexact_input(const PersistentQuery& query, const Engine& engine) {
+  const std::string versions = collation_library_versions();
+  if (query.target->kind == SourceKind::table &&
+      property_or(query.properties, collation_versions_property, versions) != versions)
+    return "the collations of " + versions;
   const bool is_source_table = query.kind == PersistentQuery::Kind::source_table;
   if (query.target->kind != SourceKind::table ||
       !(is_source_table ? query.plan->rules.layout.has_millisecond_times : query.target->is_view))
     return {};
   for (const auto& [alias, source] : query.plan->analysis.sources) {
     const SourcePtr latest = engine.latest_source(source->name);
-    if (!latest || !latest->has_envelope) continue;
+    if (!latest) continue;
     // The columns of a SOURCE TABLE change only with its rebuild.
     Source current = *latest;
     for (Column& column : current.columns)
       if (is_source_table) column.type = with_microseconds(column.type);
-    if (const std::string column = rounded_column(*query.plan, current); !column.empty())
-      return fmt::format("{} of {}", quote_identifier(column), quote_identifier(source->name));
+    if (const std::string column = inexact_column(*query.plan, current); !column.empty())
+      return fmt::format("the microseconds or the collation of {} of {}", quote_identifier(column),
+                         quote_identifier(source->name));
   }
   return {};
 }
@@ -170,7 +184,7 @@ Catalog Engine::latest_catalog() const {
 }
 
 // A renewal keeps the meaning of `*`, and of the functions and types that the statement names. State that goes on, or
-// whose layout does, keeps the precision of its times.
+// whose layout does, keeps the precision of its times, and its collations.
 Catalog Engine::catalog_for(const Command& command) const {
   Catalog catalog = with_partitions(latest_catalog(), command.partitions);
   const auto found = queries_.find(command.query_id);
@@ -194,7 +208,11 @@ Catalog Engine::catalog_for(const Command& command) const {
           before != nullptr &&
           (is_finer(before->type, now->type) ? keeps_precision
                                              : command.renews && !follows_type(*query.plan, before->type, now->type));
-      source->columns.push_back(stays ? *before : *now);
+      Type& type = source->columns.emplace_back(stays ? *before : *now).type;
+      Collation collation = (keeps_precision && before != nullptr ? before : now)->type.collation();
+      if (keeps_precision && before == nullptr && collation.origin == Collation::Origin::database)
+        collation.name = default_collation(read->columns);
+      type = type.with_collation(collation);
     }
     catalog.sources[source->name] = source;
   }
@@ -232,7 +250,7 @@ SqlResult<Command> Engine::prepare_renewal(const std::string& query_id, RenewalC
       .user = query.creator,
       .grants = query.grants,
       .replaces = true,
-      .keeps_layout = query.kind != PersistentQuery::Kind::source_table && cause != RenewalCause::finer_time,
+      .keeps_layout = query.kind != PersistentQuery::Kind::source_table && cause != RenewalCause::inexact_state,
       .rebuilds = cause != RenewalCause::wider_column,
       .renews = true};
   note_widened_columns(*query.plan, *this, command.properties);

@@ -21,8 +21,12 @@ SqlResult<std::string> choose_rebuild_starts(const PersistentQuery& running, con
 // Says which column of the query's sources has become wider than it reads it, or nothing.
 std::string find_widened_input(const PersistentQuery& query, const Engine& engine);
 
-// The same for a column whose microseconds a view or a SOURCE TABLE would get by a rebuild.
-std::string find_rounded_input(const PersistentQuery& query, const Engine& engine);
+// In a query whose state has keys of ICU or the C library: collation_library_versions() when it began.
+inline constexpr char collation_versions_property[] = "ksql.highwater.collation.versions";
+// `earlier` is null unless `query` goes on with its state.
+void note_collation_versions(const PersistentQuery& query, const PersistentQuery* earlier, Command& command);
+// What only a rebuild gives the query, as in "the microseconds or the collation of A of T". Or nothing.
+std::string find_inexact_input(const PersistentQuery& query, const Engine& engine);
 
 // Whether a rebuild repairs a query whose keys have moved.
 SqlResult<void> check_added_partitions(const PersistentQuery& query, Environment& environment);

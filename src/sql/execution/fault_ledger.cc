@@ -3,6 +3,7 @@
 #include <fmt/core.h>
 
 #include <algorithm>
+#include <thread>
 #include <utility>
 
 #include "streams/operators/task.h"
@@ -27,6 +28,15 @@ std::string input_topic_id(streams::Task& task, std::string_view topic) {
 }
 
 }  // namespace
+
+struct FaultLedger::Unclaimed {
+  std::thread::id thread;
+  Fault fault;
+  std::optional<cdc::Replacement> replacement;  // of the fault's topic, instead of the fault
+};
+
+FaultLedger::FaultLedger(Options options) : options_(options) {}
+FaultLedger::~FaultLedger() = default;
 
 void FaultLedger::report(const ProcessingError& error) {
   using Span = ProcessingError::Span;

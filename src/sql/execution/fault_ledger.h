@@ -5,7 +5,6 @@
 #include <map>
 #include <memory>
 #include <optional>
-#include <thread>
 #include <vector>
 
 #include "common/foundation/base/mutex.h"
@@ -29,7 +28,8 @@ class FaultLedger final : public streams::TaskNotes {
     std::uint64_t closings = 0;  // closings() before they were fetched
   };
 
-  explicit FaultLedger(Options options) : options_(options) {}
+  explicit FaultLedger(Options options);
+  ~FaultLedger();
 
   // For the graph's functions. Their task takes these over when they return.
   void report(const ProcessingError& error);
@@ -68,11 +68,7 @@ class FaultLedger final : public streams::TaskNotes {
     std::function<void()> wake;
     std::uint64_t closed_as = 0;  // the value of closings_; 0 while the task is active here
   };
-  struct Unclaimed {
-    std::thread::id thread;
-    Fault fault;
-    std::optional<cdc::Replacement> replacement;  // of the fault's topic, instead of the fault
-  };
+  struct Unclaimed;
 
   void queue(Fault fault, std::optional<cdc::Replacement> replacement = {});
   void replace_row(const kafka::Received& record);

@@ -152,7 +152,10 @@ StepOutput add_repartition(const PlanGraph& part, const RepartitionStep& reparti
     return part.input(step);
   }
   const streams::StoreSpec rows{repartition.name, part.stored_format(step)};
-  const NodeId moved = part.graph.repartition(part.input(step).node, rows.name, rows.format, repartition.partitions);
+  const NodeId input = part.input(step).node;
+  const NodeId moved = repartition.accepts_other_partitioners
+                           ? streams::repartition_strays(part.graph, input, rows, repartition.partitions)
+                           : part.graph.repartition(input, rows.name, rows.format, repartition.partitions);
   if (repartition.merges_table()) part.graph.require_order(moved);
   const bool follows_read = repartition.of_source && is_any<ReadStep>(plan.steps[step.inputs[0]]);
   return {follows_read ? with_table_delay(part, moved, rows) : moved};

@@ -4,10 +4,12 @@
 
 #include <algorithm>
 #include <array>
+#include <utility>
 
 #include "common/foundation/base/whole_number.h"
 #include "serde/datetime/calendar.h"
 #include "sql/expression/captured_operands.h"
+#include "sql/expression/collated_operands.h"
 #include "sql/expression/database_operands.h"
 #include "sql/expression/intervals.h"
 #include "sql/expression/operators.h"
@@ -20,6 +22,7 @@
 #include "sql/functions/standard_scalars.h"
 #include "sql/functions/system_functions.h"
 #include "sql/syntax/parser.h"
+#include "sql/types/collation.h"
 #include "sql/types/database_type.h"
 #include "sql/types/microseconds.h"
 #include "sql/types/planner_casts.h"
@@ -213,7 +216,20 @@ class Binder {
  public:
   explicit Binder(const Scope& scope) : scope_(scope), rules_(scope.rules) {}
 
+  // As in PostgreSQL, text has the prevailing collation of the text that it is computed from.
   SqlResult<NodePtr> bind(const Expr& expr) {
+    Collation beside = std::exchange(collation_, {});
+    SqlResult<NodePtr> node = bind_term(expr);
+    if (node) node = with_derived_collation(*node, collation_, rules_);
+    collation_ = node && (*node)->type().contains(TypeKind::string) ? prevailing(beside, (*node)->type().collation())
+                                                                    : std::move(beside);
+    return node;
+  }
+
+  // Of the terms that were bound so far.
+  const Collation& collation() const { return collation_; }
+
+  SqlResult<NodePtr> bind_term(const Expr& expr) {
     ++own_terms_;
     if (expr.type && rules_.has_captured_types()) HW_TRY(check_postgres_reading(expr));
     if (expr.kind == ExprKind::outer_value)
@@ -226,6 +242,7 @@ class Binder {
     if (!node && node.error().position.line == 0) node.error().position = expr.position;
     if (node) HW_TRY((*node)->type().check_limits(expr.position));
     if (node && expr.kind == ExprKind::cast && is_planner_cast(expr.type->name)) return node;
+    if (expr.kind == ExprKind::call && (expr.text == sort_key_function || expr.text == collate_function)) return node;
     if (node) node = with_result_precision(expr, *node, rules_);
     if (!node || (rules_.is_postgres && (*node)->type().database_type().is_computable())) return node;
     return is_enum((*node)->type()) ? *node : without_database_type(*node);
@@ -275,6 +292,8 @@ class Binder {
     const NodePtr first = operands.empty() ? nullptr : operands[0];
     HW_ASSIGN(const DatabaseType inherited, adapt_to_postgres(call, operands));
     if (NodePtr node = bind_interval_choice(call.text, operands)) return fold(node, operands);
+    HW_ASSIGN(const NodePtr choice, bind_collated_choice(call, operands, rules_));
+    if (choice) return fold(choice, operands);
     if (rules_.is_standard && (call.text == "CONCAT" || call.text == "CONCAT_WS")) convert_concatenated(operands, call);
     if (call.text == "DATE_PART" && operands.size() == 2 &&
         !(rules_.is_postgres && is_interval_type(operands[1]->type())))
@@ -370,6 +389,7 @@ class Binder {
     HW_TRY(adapt_captured_operands(*written, pair, rules_));
     HW_TRY(adapt_to_postgres(*written, pair));
     adapt_literals(*written, pair);
+    HW_TRY(adapt_collated_operands(*written, pair, rules_));
     HW_ASSIGN(const NodePtr test, bind_comparison(op, pair[0], pair[1], logic()));
     return fold(any_element_node(operands[0], operands[1], test), operands);
   }
@@ -434,6 +454,7 @@ class Binder {
     if (rules_.postgres_literals &&
         (expr.kind == ExprKind::comparison || expr.kind == ExprKind::between || expr.kind == ExprKind::arithmetic))
       adapt_literals(expr, operands);
+    HW_TRY(adapt_collated_operands(expr, operands, rules_));
     HW_ASSIGN(const NodePtr node, build(expr, operands));
     if (expr.kind == ExprKind::lambda_variable) return node;
     return with_captured_result(inheriting(fold(node, operands), inherited), adapted);
@@ -593,7 +614,13 @@ class Binder {
       return bind(*cast_by_name(call.args[0], "TIMESTAMPTZ"));
     if (call.text == sort_key_function && call.args.size() == 1) {
       HW_ASSIGN(const NodePtr value, bind(*call.args[0]));
-      return value->type().is(TypeKind::float64) ? without_negative_zero(value) : sort_key_node(value, rules_);
+      if (value->type().is(TypeKind::float64)) return without_negative_zero(value);
+      return collation_key_node(sort_key_node(value, rules_), rules_);
+    }
+    if (call.text == collate_function && call.args.size() == 2) {
+      HW_ASSIGN(const NodePtr value, bind(*call.args[0]));
+      HW_ASSIGN(collation_, written_collation(call, value->type(), rules_));
+      return with_collation(value, collation_);
     }
     if (const std::string_view op = any_operator(call); !op.empty()) return bind_any(call, op);
     if (is_system_call(call, scope_.system) || is_postgres_call(call.text)) return bind_function(call);
@@ -632,6 +659,7 @@ class Binder {
   const Scope& scope_;
   const ExpressionRules& rules_;
   std::vector<Type::Field> variables_;
+  Collation collation_;
   std::size_t folded_bytes_ = 0;
   std::size_t own_terms_ = 0;
   std::size_t called_terms_ = 0;    // the sum over all calls of defined functions; at most max_expanded_terms
@@ -647,13 +675,14 @@ AggregatePtr replaced_aggregate(std::string_view name, std::span<const Type> inp
 }
 
 // Returns the type of the values among which the aggregate chooses by their order, if it does.
-Type use_sort_keys(std::string_view name, Nodes& operands, const ExpressionRules& rules) {
+SqlResult<Type> use_sort_keys(std::string_view name, Nodes& operands, const ExpressionRules& rules) {
   if (operands.empty()) return {};
-  if (operands.size() > 1 && sorts_its_values(name) && operands.back()->type().is(TypeKind::structure))
-    operands.back() = sort_key_node(operands.back(), rules);
+  if (operands.size() > 1 && sorts_its_values(name) && operands.back()->type().is(TypeKind::structure)) {
+    HW_ASSIGN(operands.back(), collation_key_node(sort_key_node(operands.back(), rules), rules));
+  }
   if (name != "MIN" && name != "MAX" && name != "MODE" && name != "PERCENTILE_DISC") return {};
   Type type = operands[0]->type();
-  operands[0] = keyed_value_node(operands[0], rules);
+  HW_ASSIGN(operands[0], collation_keyed_node(keyed_value_node(operands[0], rules), rules));
   return type;
 }
 
@@ -703,7 +732,10 @@ SqlResult<BoundExpr> bind_expression(const Expr& expr, const Scope& scope) {
 }
 
 SqlResult<BoundExpr> bind_table_function(const Expr& call, const Scope& scope) {
-  return finish_binding(call, Binder(scope).bind_function(call));
+  Binder binder(scope);
+  SqlResult<NodePtr> rows = binder.bind_function(call);
+  if (rows) rows = with_derived_collation(*rows, binder.collation(), scope.rules);
+  return finish_binding(call, std::move(rows));
 }
 
 SqlResult<BoundExpr> bind_predicate(const Expr& expr, const Scope& scope, std::string_view clause) {
@@ -718,8 +750,8 @@ SqlResult<ExprPtr> sort_expression(const ExprPtr& expr, const Scope& scope) {
   // The stores of earlier layouts have the number itself in their keys.
   const bool is_float =
       node->type().is(TypeKind::float64) && scope.rules.is_postgres && !scope.rules.has_millisecond_times;
-  return is_float || has_sort_key(node->type()) ? make_call(std::string(sort_key_function), {expr}, expr->position)
-                                                : expr;
+  const bool needs_key = is_float || has_sort_key(node->type()) || needs_collation_key(node->type(), scope.rules);
+  return needs_key ? make_call(std::string(sort_key_function), {expr}, expr->position) : expr;
 }
 
 SqlResult<Value> evaluate_as(const Expr& expr, const Type& type, const Scope& scope) {
@@ -777,7 +809,7 @@ SqlResult<BoundAggregate> bind_aggregate(const Expr& call, const Scope& scope) {
     for (NodePtr& operand : operands)
       if (is_system_type(operand->type())) operand = retyped(operand, {});
   if (scope.rules.calendar_intervals) adapt_interval_arguments(full.text, operands);
-  const Type chosen = use_sort_keys(full.text, operands, scope.rules);
+  HW_ASSIGN(const Type chosen, use_sort_keys(full.text, operands, scope.rules));
   BoundAggregate bound{.is_null_without_values = is_standard};
   std::vector<Type> inputs;
   for (const NodePtr& operand : operands) inputs.push_back(operand->type());
@@ -818,7 +850,11 @@ SqlResult<BoundAggregate> bind_aggregate(const Expr& call, const Scope& scope) {
   if (scope.rules.is_postgres && full.text == "PERCENTILE_CONT" && is_duration(inputs[0]))
     bound.function = with_duration_result(bound.function);
   if (interpolates_intervals) bound.function = with_interval_result(bound.function);
-  if (has_sort_key(chosen)) bound.function = with_keyless_result(bound.function, chosen);
+  if (has_sort_key(chosen) || needs_collation_key(chosen, scope.rules)) {
+    bound.function = with_keyless_result(bound.function, chosen);
+  } else if (has_text(bound.function->type()) && !inputs.empty() && !inputs[0].collation().name.empty()) {
+    bound.function = with_result_collation(bound.function, inputs[0].collation());
+  }
   return bound;
 }
 

@@ -73,6 +73,8 @@ Result<Value> fields_as_sort_keys(Value row, const Type& type) {
   return row;
 }
 
+Type sort_key_type() { return Type(TypeKind::string).with_database_type({DatabaseType::Kind::sort_key}); }
+
 void note_enum_order(const Type& type, const ExpressionRules& rules) {
   if (rules.has_ordered_enum && (is_enum(type) || std::ranges::any_of(type.fields(), is_enum, &Type::Field::type)))
     *rules.has_ordered_enum = true;
@@ -123,7 +125,7 @@ NodePtr sort_key_node(const NodePtr& node, const ExpressionRules& rules) {
   const Type& type = node->type();
   note_enum_order(type, rules);
   if (has_sort_key(type))
-    return converting_node(node, TypeKind::string, [type](const Value& value) { return sort_key_of(value, type); });
+    return converting_node(node, sort_key_type(), [type](const Value& value) { return sort_key_of(value, type); });
   if (!type.is(TypeKind::structure) || std::ranges::none_of(type.fields(), has_sort_key, &Type::Field::type))
     return node;
   return converting_node(node, type, [type](const Value& row) { return fields_as_sort_keys(row, type); });
@@ -133,7 +135,7 @@ NodePtr keyed_value_node(const NodePtr& node, const ExpressionRules& rules) {
   const Type& type = node->type();
   note_enum_order(type, rules);
   if (!has_sort_key(type)) return node;
-  return converting_node(node, TypeKind::string, [type](const Value& value) { return with_sort_key(value, type); });
+  return converting_node(node, sort_key_type(), [type](const Value& value) { return with_sort_key(value, type); });
 }
 
 }  // namespace highwater::sql

@@ -5,6 +5,7 @@
 
 #include "sql/expression/operators.h"
 #include "sql/syntax/parser.h"
+#include "sql/types/collation.h"
 #include "sql/types/sort_keys.h"
 
 namespace highwater::sql {
@@ -129,6 +130,9 @@ class CapturedAdapter {
 }  // namespace
 
 Type type_under_rules(const Type& type, const ExpressionRules& rules) {
+  // ksqlDB's joins and groups go by the bytes of keys.
+  if (!rules.is_postgres && ignores_spelling(type.collation().name))
+    return type_under_rules(type.with_collation({}), rules);
   if (rules.has_captured_types() || (!rules.has_text_types && is_enum(type))) return type;
   return without_captured_type(type);
 }

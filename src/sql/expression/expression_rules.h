@@ -3,6 +3,7 @@
 
 #include <atomic>
 #include <memory>
+#include <string>
 
 #include "sql/types/postgres_time.h"
 
@@ -23,12 +24,17 @@ struct ExpressionRules {
   // See StateLayout.
   bool has_text_types = false;
   bool has_millisecond_times = false;
+  bool has_utf16_order = false;
   bool calendar_intervals = false;  // an interval keeps its months, days and time apart
 
   // Set by the binder, for all copies of one query's rules, once a result depends on the order of an enum. May be null.
   std::shared_ptr<std::atomic<bool>> has_ordered_enum;
 
-  TimeZone zone;  // in which instants have dates and hours
+  // The same once a result depends on keys of ICU or the C library.
+  std::shared_ptr<std::atomic<bool>> has_library_keys;
+
+  std::string collation;  // of text that has none of its own; empty for ksqlDB's order
+  TimeZone zone;          // in which instants have dates and hours
 
   // Whether json, jsonb, uuid and smallint are types of their own.
   bool has_captured_types() const { return is_postgres && !has_text_types; }

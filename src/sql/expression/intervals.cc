@@ -297,6 +297,23 @@ void adapt_interval_arguments(std::string_view aggregate, Nodes& operands) {
   if (aggregate == "PERCENTILE_CONT") operands[0] = without_calendar(operands[0]);
 }
 
+namespace {
+
+// Null unless the operands are a date and a time of day, in this order.
+NodePtr date_with_time(const NodePtr& date, const NodePtr& time) {
+  if (!date->type().is(TypeKind::date) || !time->type().is(TypeKind::time)) return nullptr;
+  const Type type = with_precision_of(local_time_type(), time->type());
+  return make_node(type, [date, time, type](EvalFrame& frame) {
+    const Value day = date->evaluate(frame);
+    const Value clock = time->evaluate(frame);
+    if (day.is_null() || clock.is_null()) return frame.null_operand();
+    const std::optional<Value> sum = time_value(time_of(day).total() + time_of(clock).total(), type);
+    return sum ? *sum : frame.fail("The time is out of range");
+  });
+}
+
+}  // namespace
+
 SqlResult<NodePtr> bind_interval_operator(const Expr& expr, const Nodes& operands, const ExpressionRules& rules) {
   if (!rules.calendar_intervals) return nullptr;
   if (expr.kind == ExprKind::interval_literal && !expr.interval_text.empty()) {
@@ -305,6 +322,10 @@ SqlResult<NodePtr> bind_interval_operator(const Expr& expr, const Nodes& operand
     return invalid(malformed_interval(expr.interval_text) + ".");
   }
   if (expr.kind != ExprKind::arithmetic) return nullptr;
+  if (expr.text == "+") {
+    if (NodePtr sum = date_with_time(operands[0], operands[1])) return sum;
+    if (NodePtr sum = date_with_time(operands[1], operands[0])) return sum;
+  }
   const auto has = [&](bool (*test)(const Type&)) { return std::ranges::any_of(operands, test, &ExprNode::type); };
   const bool has_microseconds = has([](const Type& it) { return it.has_microseconds(); });
   if (has_microseconds && expr.text == "-" && operands[0]->type().is_temporal() &&

@@ -63,11 +63,6 @@ SqlResult<OverFunction> bind_ntile(const Expr& call, const Scope& scope) {
 SqlResult<Frame> bind_frame(const OverCall& over, const Scope& scope) {
   const auto& [is_range, start, end] = over.frame;
   const Position at = over.call->position;
-  if (start && !end)
-    return unsupported(
-        "A frame that ends at UNBOUNDED FOLLOWING must start at UNBOUNDED PRECEDING. Reverse the ORDER BY direction "
-        "and the frame instead.",
-        at);
   if (!is_range || (start.value_or(0) == 0 && end.value_or(0) == 0)) return over.frame;
   if (over.window.order_by.size() == 1) {
     HW_ASSIGN(const BoundExpr order, bind_expression(*over.window.order_by[0].expr, scope));
@@ -108,11 +103,18 @@ SqlResult<OverFunction> bind_framed(const OverCall& over, const Scope& scope) {
   HW_ASSIGN(BoundAggregate bound, bind_aggregate(call, scope));
   if (over.frame.start) bound.retract_exactly(call.text);
   const Type& type = bound.function->type();
+  const bool can_remove = bound.function->can_undo() && !type.is_nested();
+  // Each row would otherwise add up the rest of its partition.
+  if (frame.start && !frame.end && !can_remove)
+    return unsupported(
+        "For this function, a frame that ends at UNBOUNDED FOLLOWING must start at UNBOUNDED PRECEDING. Reverse the "
+        "ORDER BY direction and the frame instead.",
+        call.position);
   return OverFunction{.type = type,
                       .frame = frame,
                       .arguments = bound.arguments,
                       .aggregate = bound.function,
-                      .can_remove = bound.function->can_undo() && !type.is_nested(),
+                      .can_remove = can_remove,
                       .is_extreme = call.text == "MIN" || call.text == "MAX"};
 }
 

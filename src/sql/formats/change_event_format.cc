@@ -15,6 +15,7 @@
 #include "serde/plain/field_index.h"
 #include "sql/formats/model.h"
 #include "sql/formats/written_record_reader.h"
+#include "sql/types/collation.h"
 #include "sql/types/database_type.h"
 #include "sql/types/microseconds.h"
 
@@ -110,12 +111,29 @@ std::optional<std::size_t> captured_member(const serde::TypedValue& row, std::st
   return found;
 }
 
+constexpr std::string_view collation_prefix = "collate:";
+
+// The entry without a field is the database's.
+Collation stated_collation(std::span<const cdc::ColumnType> stated, std::string_view column) {
+  Collation collation;
+  for (const auto& [field, type] : stated) {
+    if (!type.starts_with(collation_prefix)) continue;
+    const std::string name = type.substr(collation_prefix.size());
+    if (field == column) return {name, Collation::Origin::column};
+    if (field.empty() || serde::equal_ignoring_case(field, column))
+      collation =
+          prevailing(collation, {name, field.empty() ? Collation::Origin::database : Collation::Origin::column});
+  }
+  return collation;
+}
+
 // As captured_member().
 DatabaseType stated_type(std::span<const cdc::ColumnType> stated, std::string_view column) {
   auto found = std::ranges::find(stated, column, &cdc::ColumnType::field);
   if (found == stated.end())
     found = std::ranges::find_if(stated, [&](const auto& it) { return serde::equal_ignoring_case(it.field, column); });
-  return found == stated.end() ? DatabaseType() : parse_database_type(found->type);
+  return found == stated.end() || found->type.starts_with(collation_prefix) ? DatabaseType()
+                                                                            : parse_database_type(found->type);
 }
 
 std::string stated_enum_name(std::span<const cdc::ColumnType> stated, std::string_view column) {
@@ -174,6 +192,9 @@ Columns with_database_types(Columns columns, const serde::TypedValue& row, std::
     if (is_mysql && column.type.is(TypeKind::string)) type = {DatabaseType::Kind::mysql_text};
     column.type = column.type.with_database_type(type);
   }
+  for (Column& column : columns)
+    if (const Collation collation = stated_collation(stated, column.name); !collation.name.empty())
+      column.type = column.type.with_collation(collation);
   return columns;
 }
 

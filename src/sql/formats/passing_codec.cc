@@ -1,5 +1,6 @@
 #include "sql/formats/passing_codec.h"
 
+#include <algorithm>
 #include <memory>
 
 #include "serde/plain/json_rows.h"

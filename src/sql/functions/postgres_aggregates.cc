@@ -10,6 +10,7 @@
 #include "sql/functions/interval_functions.h"
 #include "sql/functions/postgres_numbers.h"
 #include "sql/functions/standard_aggregates.h"
+#include "sql/types/collation.h"
 #include "sql/types/conversion.h"
 #include "sql/types/database_type.h"
 #include "sql/types/sort_keys.h"
@@ -147,8 +148,17 @@ Type postgres_sum_type(const Type& input, const Type& usual) {
   return has_varying_scale(input) ? usual.with_database_type(input.database_type()) : usual;
 }
 
+AggregatePtr with_result_collation(AggregatePtr function, const Collation& collation) {
+  const Type type = function->type().with_collation(collation);
+  return std::make_shared<ConvertedAggregate>(std::move(function), type, [](const Value& value) { return value; });
+}
+
 AggregatePtr with_keyless_result(AggregatePtr function, const Type& type) {
-  return std::make_shared<ConvertedAggregate>(std::move(function), type, without_sort_key);
+  Value (*conversion)(const Value&) = without_sort_key;
+  if (is_text(type)) conversion = [](const Value& keyed) { return Collator::value_in(keyed, TypeKind::string); };
+  if (type.is(TypeKind::bytes))
+    conversion = [](const Value& keyed) { return Collator::value_in(keyed, TypeKind::bytes); };
+  return std::make_shared<ConvertedAggregate>(std::move(function), type, conversion);
 }
 
 AggregatePtr with_interval_result(AggregatePtr function) {

@@ -38,6 +38,7 @@ StateLayout layout_written_in(EarlierFormat format, const Json& source) {
           .has_lookup_joins = format <= release_1_0,
           .has_all_versions = format <= release_1_0,
           .lacks_null_groups = format <= release_1_0,
+          .has_utf16_order = true,
           .has_expiring_windows = format <= release_1_1,
           .has_shared_outer_keys = true,
           .has_rounded_sums = format <= unnumbered,

@@ -366,9 +366,11 @@ class ServerConnection final : public Connection {
 
   void start(Portal& portal, Call::Kind kind) {
     const Prepared& statement = *portal.statement;
+    Properties settings = session_.settings();
+    if (portal.cursor) settings["timezone"] = portal.zone;
     portal.reply =
         host_.start({kind, statement.text, statement.characters_before, statement.parameter_types(), portal.arguments,
-                     portal.owes_description || !statement.has_rows() ? "" : statement.columns, session_.settings(),
+                     portal.owes_description || !statement.has_rows() ? "" : statement.columns, std::move(settings),
                      session_.properties()});
   }
 
@@ -544,6 +546,7 @@ class ServerConnection final : public Connection {
       transfer_->copy.emplace(out_, *copy, read_row_description(recoded.substr(message_header_bytes)));
     }
     if (portal.statement->declare && transfer_->goal == Goal::execute) {
+      portal.zone = session_.settings().at("timezone");
       prepared_.add_cursor(portal, message.body, session_.depth());
       MessageWriter(out_, 'C').text("DECLARE CURSOR");
       portal.finish();

@@ -183,6 +183,7 @@ void PreparedObjects::add_cursor(const Portal& declaration, std::string_view des
                                                                             .arguments = declaration.arguments,
                                                                             .description = std::string(description),
                                                                             .cursor = declared.declare,
+                                                                            .zone = declaration.zone,
                                                                             .depth = depth});
 }
 

@@ -178,7 +178,8 @@ class Translator {
     if (in_.accept_all({"exists", "(", "select", "from"})) return "EXISTS (SELECT 1 FROM";
     // These two change nothing.
     const PgToken& next = in_.peek(1);
-    const bool precedes_name = is_plain_name(next) && !next.is_any({"emit", "order", "offset", "union"});
+    const bool precedes_name =
+        is_plain_name(next) && !next.is_any({"emit", "order", "offset", "union", "intersect", "except"});
     if (previous_.is_any({"from", "join"}) && precedes_name && in_.accept("only")) return " ";
     const bool precedes_value = precedes_name || next.kind == number || next.kind == string || next.is("*");
     if (previous_.is_any({"select", "("}) && precedes_value && in_.accept("all")) return " ";
@@ -191,7 +192,8 @@ class Translator {
       in_.seek(in_.position() + 2);
       return " ";
     }
-    if (in_.accept_all({"limit", "all"}) || take_default_collation()) return " ";
+    if (in_.accept_all({"limit", "all"})) return " ";
+    if (std::optional<std::string> clause = take_collation()) return *clause;
     if (in_.peek(5).is(")") && in_.accept_all({"operator", "(", "pg_catalog", "."})) {
       const std::string op(in_.take().text);
       in_.take();
@@ -227,14 +229,16 @@ class Translator {
            (name.value == "pg_catalog" && !(may_be_table && in_.peek(2).value.starts_with("pg_")));
   }
 
-  // Text is always ordered by its bytes.
-  bool take_default_collation() {
-    if (!in_.peek().is("collate")) return false;
-    const std::size_t at = in_.peek(1).value == "pg_catalog" && in_.peek(2).is(".") ? 3 : 1;
-    const PgToken& name = in_.peek(at);
-    if (!name.is_name() || (name.value != "default" && name.value != "C" && name.value != "POSIX")) return false;
+  // The name keeps its case.
+  std::optional<std::string> take_collation() {
+    if (!in_.peek().is("collate") || previous_.is_any({".", "as"})) return std::nullopt;
+    const std::size_t at = in_.peek(1).is_name() && in_.peek(2).is(".") ? 3 : 1;
+    if (!in_.peek(at).is_name()) return std::nullopt;
+    const std::string name = in_.peek(at).value;
+    // psql writes that after its patterns, which must stay literals.
+    const bool is_needless = name == "default" && previous_.kind == string;
     in_.seek(in_.position() + at + 1);
-    return true;
+    return is_needless ? " " : " COLLATE " + quote_string(name) + ' ';
   }
 
   // After a dot, and as the alias of a column, PostgreSQL takes any word for a name.

@@ -10,6 +10,7 @@
 #include "sql/plan/json_spellings.h"
 #include "sql/plan/ksql_rules.h"
 #include "sql/plan/subquery_order.h"
+#include "sql/syntax/set_operations.h"
 #include "sql/types/database_type.h"
 
 namespace highwater::sql {
@@ -77,6 +78,7 @@ bool writes_stream(const RelationContext& context) {
 SqlResult<void> FromClause::add_inputs() {
   if (context_.rules.expressions.is_postgres) HW_TRY(check_joins_after_comma(query_));
   HW_TRY(add_input(query_.from));
+  complete_set_operation(query_, inputs_[0].star);
   for (Join& join : query_.joins) HW_TRY(add_input(join.right));
   for (std::size_t i = 1; i < inputs_.size(); ++i) HW_TRY(merge_columns(i));
   for (const Merged& merged : merged_) names_.add_outer(*make_column("", merged.name), merged.value);

@@ -9,6 +9,7 @@
 #include "sql/plan/ksql_rules.h"
 #include "sql/plan/standard_relations.h"
 #include "sql/syntax/parser.h"
+#include "sql/types/collation.h"
 #include "sql/types/database_type.h"
 #include "sql/types/interval_value.h"
 #include "sql/types/planner_casts.h"
@@ -181,7 +182,9 @@ Layout with_union_types(const Layout& branch, const RelationNode& all) {
   bool has_captured = false;
   for (std::size_t i = 0; i < branch.size(); ++i) {
     const std::optional<Slot> common = all.row.find(*branch.expr(i));
-    const bool is_captured = common && (is_captured_type(common->type) || is_captured_type(branch.type(i)));
+    const bool is_captured =
+        common && (is_captured_type(common->type) || is_captured_type(branch.type(i)) ||
+                   (has_text(common->type) && common->type.collation() != branch.type(i).collation()));
     row.add(branch.expr(i), is_captured ? common->type : branch.type(i));
     has_captured = has_captured || is_captured;
   }
@@ -192,8 +195,15 @@ ExprPtr equality_key(const ExprPtr& expr, const RelationNode& input, const Relat
   if (!context.rules.expressions.is_postgres) return expr;
   const Scope scope = context.scope(input.row);
   const SqlResult<BoundExpr> bound = bind_expression(*expr, scope);
-  if (!bound || (!is_json_text(bound->type()) && !is_calendar_interval(bound->type()))) return expr;
+  const auto has_spellings = [](const Type& it) {
+    return is_json_text(it) || is_calendar_interval(it) || (is_text(it) && ignores_spelling(it.collation().name));
+  };
+  if (!bound || !has_spellings(bound->type())) return expr;
   return sort_expression(expr, scope).value_or(expr);
+}
+
+ExprPtr collated(const ExprPtr& expr, const std::string& collation) {
+  return make_call(collate_function, {expr, make_literal(ExprKind::string_literal, collation)}, expr->position);
 }
 
 SqlResult<void> check_sortable(const RowNumber& window, const RelationNode& input, const RelationContext& context) {

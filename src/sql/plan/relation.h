@@ -242,6 +242,7 @@ Layout with_union_types(const Layout& branch, const RelationNode& all);
 // Keys match by their bytes, but 1.0 equals 1 in a jsonb, and '1 day' equals '24 hours'. Returns an expression whose
 // bytes are the same for equal values: mostly `expr` itself, also if it cannot be bound.
 ExprPtr equality_key(const ExprPtr& expr, const RelationNode& input, const RelationContext& context);
+ExprPtr collated(const ExprPtr& expr, const std::string& collation);
 SqlResult<void> check_key_terms(const Exprs& terms, std::string_view clause);
 // Whether each column of the key is among the expressions.
 bool determines(const Exprs& expressions, const KeyExpressions& key);

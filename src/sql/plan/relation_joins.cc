@@ -7,6 +7,7 @@
 #include "sql/plan/event_time.h"
 #include "sql/plan/join_order.h"
 #include "sql/plan/standard_relations.h"
+#include "sql/types/collation.h"
 #include "sql/types/database_type.h"
 #include "sql/types/planner_casts.h"
 
@@ -388,6 +389,13 @@ class JoinBuilder {
     return {};
   }
 
+  // The one under which different keys match, or nothing. A stream from elsewhere looks a table's key up as it is.
+  std::string loose_collation(const Type& left, const Type& right) const {
+    const std::string name = prevailing(left.collation(), right.collation()).name;
+    const bool looks_up = context_.use != QueryUse::pull && !left_->changes && left.collation().name.empty();
+    return is_text(left) && is_text(right) && ignores_spelling(name) && !looks_up ? name : "";
+  }
+
   // Keys match by their bytes.
   SqlResult<void> unify_types() {
     for (std::size_t i = 0; i < join_.left.size(); ++i) {
@@ -405,7 +413,10 @@ class JoinBuilder {
         const auto instant = std::make_shared<TypeName>(TypeName{.name = "TIMESTAMP WITH TIME ZONE"});
         other = make_expr({.kind = ExprKind::cast, .args = {other}, .type = instant, .position = other->position});
       }
-      if (is_json_text(left.type()) && is_json_text(right.type())) {
+      const std::string collation = loose_collation(left.type(), right.type());
+      if (!collation.empty())
+        for (ExprPtr* key : {&join_.left[i], &join_.right[i]}) *key = collated(*key, collation);
+      if (!collation.empty() || (is_json_text(left.type()) && is_json_text(right.type()))) {
         join_.left[i] = equality_key(join_.left[i], *left_, context_);
         join_.right[i] = equality_key(join_.right[i], *right_, context_);
       }

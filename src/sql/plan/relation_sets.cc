@@ -107,6 +107,7 @@ SqlResult<ExprPtr> quoted_value_as(const ExprPtr& quoted, const Type& type) {
   if (is_instant(type) || is_precise_instant(type)) return cast_by_name(quoted, "TIMESTAMPTZ");
   if (is_precise_time(type)) return cast_by_name(quoted, "TIMESTAMP");
   if (is_real(type)) return cast_by_name(quoted, "REAL");
+  if (type.is(TypeKind::bytes)) return cast_by_name(quoted, "BYTEA");
   if (type.is(TypeKind::decimal)) return cast_by_name(quoted, "NUMERIC");
   if (type.is(TypeKind::array) && !is_enum(type.element())) {
     HW_ASSIGN(const ExprPtr element, quoted_value_as(quoted, type.element()));
@@ -221,7 +222,9 @@ SqlResult<BoundQuery> unite(const std::vector<BoundQuery>& written, const Relati
   if (!context.rules.expressions.has_text_types) {
     const Layout first = std::exchange(node.row, {});
     for (std::size_t i = 0; i < names.size(); ++i)
-      node.row.add(names[i], is_captured_type(types[i]) || is_captured_type(first.type(i)) ? types[i] : first.type(i));
+      node.row.add(names[i], is_captured_type(types[i]) || is_captured_type(first.type(i))
+                                 ? types[i]
+                                 : first.type(i).with_collation(types[i].collation()));
   }
   // A stream keeps the key that all branches have in the same columns.
   for (const RowKey& key : node.inputs[0]->keys) {

@@ -7,6 +7,7 @@
 
 #include "sql/plan/event_time.h"
 #include "sql/plan/standard_relations.h"
+#include "sql/types/collation.h"
 
 namespace highwater::sql {
 namespace {
@@ -17,6 +18,8 @@ Rules ksql_rules(std::string_view cause, const StateLayout& layout) {
   Rules rules{.cause = cause, .keeps_record_keys = true, .layout = layout};
   rules.expressions.has_text_types = layout.has_text_types;
   rules.expressions.has_millisecond_times = layout.has_millisecond_times;
+  rules.expressions.has_utf16_order = layout.has_utf16_order;
+  rules.expressions.has_library_keys = std::make_shared<std::atomic<bool>>();
   if (!layout.has_text_types) rules.expressions.has_ordered_enum = std::make_shared<std::atomic<bool>>();
   return rules;
 }
@@ -28,7 +31,19 @@ Rules postgres_rules(std::string_view cause, Steps steps, const StateLayout& lay
   rules.expressions.postgres_literals = !layout.has_ksql_literals;
   rules.expressions.is_postgres = !layout.has_ksql_types;
   rules.expressions.calendar_intervals = !layout.has_ksql_types && !layout.has_millisecond_intervals;
+  rules.expressions.collation = byte_collation;
   return rules;
+}
+
+// The first source that comes from a database gives the default.
+void take_collation(const Query& query, const Catalog& catalog, Rules& rules) {
+  for (const Relation& relation : named_sources(query)) {
+    const SourcePtr source = catalog.find_source(relation.name);
+    if (std::string name = source ? default_collation(source->columns) : ""; !name.empty()) {
+      rules.expressions.collation = std::move(name);
+      return;
+    }
+  }
 }
 
 // -- What chooses the dialect. A cause is empty if it does not apply --
@@ -167,6 +182,7 @@ Rules choose_rules(const Query& query, const Catalog& catalog, const Properties&
   if (!query.session_zone.empty()) cause = "it was sent over PostgreSQL's protocol";
   Rules rules = cause.empty() ? ksql_rules("ksqlDB can run it", layout) : postgres_rules(cause, steps, layout);
   rules.is_view = is_view;
+  take_collation(query, catalog, rules);
   rules.session_zone = query.session_zone;
   const std::string zone = query.session_zone.empty() && use != QueryUse::pull
                                ? property_or(properties, time_zone_property, "UTC")
@@ -189,6 +205,7 @@ std::optional<Rules> second_choice(const Rules& first, const Query& query, const
   Rules rules = postgres_rules(first.session_zone.empty() ? cause : first.cause, Steps::relational, first.layout);
   rules.session_zone = first.session_zone;
   rules.expressions.zone = first.expressions.zone;
+  take_collation(query, catalog, rules);
   return rules;
 }
 

@@ -21,6 +21,7 @@ struct StateLayout {
 
   // Keys.
   bool lacks_null_groups = false;
+  bool has_utf16_order = false;        // for text, whatever its collation, and a signed one for bytes
   bool has_expiring_windows = false;   // in a view, whose keys therefore begin with a window bound
   bool has_shared_outer_keys = false;  // two rows of a FULL JOIN that have no partners may have one key
 
@@ -49,6 +50,7 @@ inline constexpr std::pair<std::string_view, bool StateLayout::*> layout_facts[]
     {"lookupJoins", &StateLayout::has_lookup_joins},
     {"allVersions", &StateLayout::has_all_versions},
     {"noNullGroups", &StateLayout::lacks_null_groups},
+    {"utf16Order", &StateLayout::has_utf16_order},
     {"expiringWindows", &StateLayout::has_expiring_windows},
     {"sharedOuterKeys", &StateLayout::has_shared_outer_keys},
     {"roundedSums", &StateLayout::has_rounded_sums},

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "sql/types/collation.h"
 #include "sql/types/database_type.h"
 #include "sql/types/planner_casts.h"
 
@@ -266,15 +267,21 @@ SqlResult<KeyedSubquery> SubqueryPlanner::resolve(ExprKind kind, const OuterRefe
   if (result.has_domain) {
     result.is_plain_aggregate = false;
     std::vector<std::string_view> types;
+    std::vector<std::string> collations;  // under which equal text may differ
     for (ExprPtr& column : result.outer) {
       HW_ASSIGN(const BoundExpr bound, context_.bind(column, *rows_));
       if (!types.emplace_back(type_passed_as_text(bound.type(), context_.rules)).empty())
         column = cast_by_name(column, "TEXT");
+      const std::string& collation = bound.type().collation().name;
+      if (!collations.emplace_back(is_text(bound.type()) && ignores_spelling(collation) ? collation : "").empty())
+        column = collated(column, byte_collation);
     }
     HW_ASSIGN(enclosing.domain, domain_of(result.outer, context));
     enclosing.correlated = enclosing.domain_values = enclosing.domain->row.expressions();
     for (std::size_t i = 0; i < types.size(); ++i)
       if (!types[i].empty()) enclosing.domain_values[i] = cast_by_name(enclosing.correlated[i], types[i]);
+    for (std::size_t i = 0; i < collations.size(); ++i)
+      if (!collations[i].empty()) enclosing.domain_values[i] = collated(enclosing.correlated[i], collations[i]);
     enclosing.domain_names = outer_columns;
     context.allows_cross_join = true;
   }

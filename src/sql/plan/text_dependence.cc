@@ -7,8 +7,10 @@
 #include <ranges>
 #include <span>
 #include <string_view>
+#include <utility>
 
 #include "common/foundation/base/whole_number.h"
+#include "sql/types/collation.h"
 
 namespace highwater::sql {
 namespace {
@@ -70,7 +72,7 @@ void note_labels(TextValue& value, std::span<const ExprPtr> operands) {
     std::set<std::string> literals;
     for (const ExprPtr& operand : operands) add_literals(*operand, literals);
     for (const std::string& literal : literals)
-      value.compared.insert({column.table, column.topic, column.name, column.rule, literal});
+      value.compared.insert({column.table, column.topic, column.name, column.rule, {}, literal});
   }
 }
 
@@ -317,6 +319,8 @@ std::optional<TextRule> text_rule_of(const Type& type) {
   using enum DatabaseType::Kind;
   const DatabaseType::Kind kind = type.database_type().kind;
   if (!type.contains(TypeKind::string)) return std::nullopt;
+  if (kind == mysql_text && !type.collation().name.empty() && !ignores_spelling(type.collation().name))
+    return std::nullopt;
   if (kind == caseless || kind == mysql_text) return TextRule::own_equality;
   if (kind == json || kind == jsonb) return TextRule::document;
   if (kind == ordered_enum && type.is(TypeKind::string)) return TextRule::enum_label;
@@ -345,7 +349,9 @@ TextDependence text_dependence(const Source& table) {
   TextDependence result;
   for (const Column& column : table.columns) {
     TextValue value;
-    const auto add = [&](TextRule rule) { value.copied.insert({table.name, table.topic, column.name, rule}); };
+    const auto add = [&](TextRule rule) {
+      value.copied.insert({table.name, table.topic, column.name, rule, column.type.collation().name});
+    };
     if (const auto rule = text_rule_of(column.type)) add(*rule);
     add(TextRule::any_use);
     result.columns.push_back({upper_case(column.name), std::move(value)});
@@ -354,8 +360,13 @@ TextDependence text_dependence(const Source& table) {
 }
 
 TextDependence with_documents_as_text(TextDependence source) {
-  for (TextDependence::Output& output : source.columns)
+  for (TextDependence::Output& output : source.columns) {
     change_rules(output.value, TextRule::own_order, [](TextRule rule) { return rule == TextRule::document; });
+    for (TextColumn column : std::exchange(output.value.copied, {})) {
+      if (ignores_spelling(column.collation)) column.collation.clear();
+      output.value.copied.insert(std::move(column));
+    }
+  }
   return source;
 }
 

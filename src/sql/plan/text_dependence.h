@@ -30,7 +30,8 @@ struct TextColumn {
   std::string topic;
   std::string name;
   Rule rule = Rule::collation;
-  std::string literal = {};  // with which an enum is compared
+  std::string collation = {};  // if this server applies one to it
+  std::string literal = {};    // with which an enum is compared
 
   auto operator<=>(const TextColumn&) const = default;
 };
@@ -58,7 +59,7 @@ using TextDependencePtr = std::shared_ptr<const TextDependence>;
 
 // For a table with ENVELOPE.
 TextDependence text_dependence(const Source& table);
-// For a reader without the types json and jsonb.
+// For a reader without the types json and jsonb, and without collations that ignore differences.
 TextDependence with_documents_as_text(TextDependence source);
 // `of_source` returns null for a source without captured columns.
 TextDependence text_dependence(const Query& query,

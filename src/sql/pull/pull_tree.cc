@@ -6,6 +6,7 @@
 #include <map>
 #include <utility>
 
+#include "sql/types/collation.h"
 #include "sql/types/sort_keys.h"
 
 namespace highwater::sql {
@@ -89,11 +90,15 @@ class PullTreeBuilder {
     for (ExprPtr& value : values) {
       HW_ASSIGN(value, sort_expression(value, context_.scope(flow.row)));
     }
+    HW_TRY(put_first(flow, values, wanted));
+    return keys;
+  }
+
+  SqlResult<void> put_first(Flow& flow, const Exprs& values, const Exprs& wanted) const {
     Exprs columns = values;
     for (const std::size_t index : flow.row.used_by(wanted))
       if (!contains_expr(values, *flow.row.expr(index))) columns.push_back(flow.row.expr(index));
-    HW_TRY(project(flow, columns, columns));
-    return keys;
+    return project(flow, columns, columns);
   }
 
   std::unexpected<Error> refuse(std::string_view what) const {
@@ -120,8 +125,9 @@ class PullTreeBuilder {
     const std::size_t id = SIZE_MAX - 1 - scans_.size();  // apart from those of shared_
     HW_ASSIGN(Flow flow, read_once(node, fixed, wanted));
     if (const auto [column, value] = find_lookup(varying, flow.row); column) {
-      HW_ASSIGN(std::vector<SortKey> keys, make_sortable(flow, {{column}}, wanted));
-      flow.rows = look_up_rows(sort_rows(std::move(flow.rows), std::move(keys), std::nullopt), id, value);
+      HW_TRY(put_first(flow, {column}, wanted));
+      flow.rows =
+          look_up_rows(sort_rows(std::move(flow.rows), {{0, false, SortItem().nulls_first}}, std::nullopt), id, value);
     } else {
       flow.rows = share_rows(std::move(flow.rows), id);
     }
@@ -140,6 +146,7 @@ class PullTreeBuilder {
         const SqlResult<BoundExpr> value = bind_expression(*other, context_.scope(Layout()));
         const Type type = row.find(*column).value_or(Slot()).type;
         if (has_sort_key(type) || is_uuid(type)) continue;  // the comparison converts its operands
+        if (value && ignores_spelling(prevailing(type.collation(), value->type().collation()).name)) continue;
         if (value && (is_whole(type) ? is_whole(value->type()) : type.is(TypeKind::string) && type == value->type()))
           return {column, *value};
       }

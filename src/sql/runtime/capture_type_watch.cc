@@ -223,7 +223,7 @@ SqlResult<void> CaptureTypeWatch::add_types(const SourcePtr& table, const Column
   });
   if (is_outdated) return {};
   HW_TRY(done);
-  log_.info("Table {} now has the new labels or the microseconds of its columns", table->name);
+  log_.info("Table {} now has the labels, collations and microseconds of its latest events", table->name);
   return {};
 }
 

@@ -128,12 +128,11 @@ SqlResult<void> Replacements::follow_partitions(const PersistentQuery& query) {
 }
 
 SqlResult<void> Replacements::follow_columns(const PersistentQuery& query, const Engine& engine) {
-  const std::string rounded = find_rounded_input(query.latest(), engine);
-  SqlResult<void> refined = rounded.empty() ? SqlResult<void>() : renew(query, RenewalCause::finer_time);
-  if (!rounded.empty() && refined) return refined;
+  const std::string lacking = find_inexact_input(query.latest(), engine);
+  SqlResult<void> refined = lacking.empty() ? SqlResult<void>() : renew(query, RenewalCause::inexact_state);
+  if (!lacking.empty() && refined) return refined;
   if (!refined)
-    refined.error().text =
-        fmt::format("Query {} still reads {} without its microseconds. {}", query.id, rounded, refined.error().text);
+    refined.error().text = fmt::format("Query {} goes on without {}. {}", query.id, lacking, refined.error().text);
   const std::string column = find_widened_input(query.latest(), engine);
   SqlResult<void> renewed = column.empty() ? SqlResult<void>() : renew(query, RenewalCause::wider_column);
   if (!renewed)

@@ -3,6 +3,7 @@
 #include <fmt/core.h>
 
 #include <algorithm>
+#include <iterator>
 #include <tuple>
 #include <utility>
 
@@ -42,19 +43,23 @@ ColumnNames input_columns(const Plan& plan, const Source& source, const ColumnNa
   Query clauses = plan.analysis.query;
   const auto explodes = [](const Step& step) { return std::holds_alternative<ExplodeStep>(step.operation); };
   if (!wanted || has_subquery(clauses) || clauses.is_distinct || !clauses.joins.empty() || !clauses.order_by.empty() ||
-      plan.analysis.columns.empty() || std::ranges::any_of(plan.steps, explodes))
+      std::ranges::any_of(plan.steps, explodes))
     return read;
-  clauses.select.clear();
-  std::vector<ExprPtr> used = own_expressions(clauses);
-  used.insert(used.end(), plan.analysis.aggregates.begin(), plan.analysis.aggregates.end());
-  std::size_t found = 0;
-  for (const ResultColumn& column : plan.analysis.columns) {
-    found += wanted->count(column.name);
-    if (column.key_index || wanted->contains(column.name)) used.push_back(column.expr);
+  std::set<std::string> names, unexplained = *wanted;
+  std::vector<ExprPtr> used;
+  for (const SelectItem& item : std::exchange(clauses.select, {})) {
+    if (item.kind == SelectItem::Kind::all_columns) {
+      std::ranges::set_intersection(read, *wanted, std::inserter(names, names.end()));
+      std::erase_if(unexplained, [&](const std::string& name) { return read.contains(name); });
+      continue;
+    }
+    const std::string& name = item.alias.empty() && item.expr->kind == ExprKind::column ? item.expr->text : item.alias;
+    if (name.empty() || wanted->contains(name)) used.push_back(item.expr);
+    unexplained.erase(name);
   }
-  std::set<std::string> names;
+  std::ranges::move(own_expressions(clauses), std::back_inserter(used));
   for (const ExprPtr& column : columns_in(used)) names.insert(column->text);
-  return found == wanted->size() && std::ranges::includes(read, names) ? names : read;
+  return unexplained.empty() && std::ranges::includes(read, names) ? names : read;
 }
 
 std::string fault_predicate(const Fault& fault, const Source* input) {
@@ -209,8 +214,7 @@ AnswerCheck::ColumnNames AnswerCheck::columns_used(const Source& source, const P
     if (!wanted || read.topic != result.topic) return;
     const ColumnNames more = read.name == result.name ? columns_used(read, next, depth + 1) : std::nullopt;
     if (!more) return wanted.reset();
-    for (const std::string& name : *more)
-      if (result.find(name) != nullptr) wanted->insert(name);
+    wanted->insert(more->begin(), more->end());
   };
   if (store_ids_.contains(reader->id)) add(result, nullptr);
   for (const SourcePtr& read : topics_) add(*read, nullptr);

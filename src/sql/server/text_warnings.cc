@@ -8,7 +8,9 @@
 
 #include "serde/cdc/capture_status.h"
 #include "sql/formats/change_event_format.h"
+#include "sql/plan/rules.h"
 #include "sql/server/conditions.h"
+#include "sql/types/collation.h"
 #include "sql/types/sort_keys.h"
 
 namespace highwater::sql {
@@ -19,18 +21,23 @@ constexpr std::size_t max_named_text_columns = 5;
 
 // As the first values of TextColumn::Rule.
 constexpr std::array<std::string_view, 3> text_differences = {
-    "The answer depends on the order of {}. The database orders that text by its collation, but this server by "
-    "character codes, so 'B' comes before 'a'.",
+    "The answer depends on the order of {}. The database orders that text by its collation, but no event had named "
+    "that when the table or view was built, so 'B' comes before 'a'.",
     "The answer depends on the order of {}. The database orders those values by their type, but this server as text.",
     "The answer depends on comparisons of {}. The database may ignore case or accents there, but this server does "
     "not. Use LOWER() on both sides."};
 
-// A captured table as a query with these rules reads it. Null for any other source.
-TextDependencePtr of_captured_table(const LogState& state, const std::string& name, const ExpressionRules& rules) {
+// A captured table as that plan reads it. Null for any other source.
+TextDependencePtr of_captured_table(const LogState& state, const std::string& name, const Plan& plan) {
   const SourcePtr source = state.engine.catalog().find_source(name);
   if (!source || !source->has_envelope) return nullptr;
   Source table = *source;
-  for (Column& column : table.columns) column.type = type_under_rules(column.type, rules);
+  for (Column& column : table.columns) {
+    for (const AliasedSource& read : plan.analysis.sources)
+      if (const Column* planned = read.source->name == name ? read.source->find(column.name) : nullptr)
+        column.type = column.type.with_collation(planned->type.collation());
+    column.type = type_under_rules(column.type, plan.rules.expressions);
+  }
   return std::make_shared<TextDependence>(text_dependence(table));
 }
 
@@ -145,7 +152,7 @@ TextDependencePtr TextWarnings::of_source(const LogState& state, const std::stri
   if (!statement || !statement->query) return nullptr;
   std::map<std::string, TextDependencePtr> inputs;
   for (const Relation& from : named_sources(*statement->query)) {
-    TextDependencePtr input = of_captured_table(state, from.name, writer->plan->rules.expressions);
+    TextDependencePtr input = of_captured_table(state, from.name, *writer->plan);
     if (!input) input = of_source(state, from.name, depth + 1);
     if (input) inputs[from.name] = writer->plan->rules.expressions.has_captured_types() ? input : as_plain_text(*input);
   }
@@ -165,15 +172,18 @@ std::string TextWarnings::of(const Session& session, const Query& query) {
     const MutexLock lock(mutex_);
     if (std::exchange(sequence_, session.state->sequence) != session.state->sequence) sources_.clear();
     for (const Relation& from : named)
-      if (auto input = of_source(*session.state, from.name, 0))
-        inputs[from.name] = query.session_zone.empty() ? as_plain_text(*input) : input;
+      if (auto input = of_source(*session.state, from.name, 0)) inputs[from.name] = input;
   }
   if (inputs.empty()) return {};
+  const QueryUse use = query.emit == Emit::none ? QueryUse::pull : QueryUse::push;
+  if (!choose_rules(query, session.engine().catalog(), {}, use).expressions.is_postgres)
+    for (auto& [name, input] : inputs) input = as_plain_text(*input);
   const TextColumns columns =
       text_dependence(query, [&](const std::string& input) { return inputs[input]; }).all_compared();
   std::string text = unknown_label_warning(session, columns);
   const auto differs = [&](const TextColumn& it) {
-    return it.rule != TextRule::collation || session.backend.captures.is_linguistic(it.topic, it.name);
+    if (it.rule != TextRule::collation) return it.rule != TextRule::own_equality || !ignores_spelling(it.collation);
+    return it.collation.empty() && session.backend.captures.is_linguistic(it.topic, it.name);
   };
   for (std::size_t rule = 0; rule < text_differences.size(); ++rule)
     if (const std::string list = listed_columns(session, columns, static_cast<TextRule>(rule), differs); !list.empty())

@@ -24,6 +24,9 @@ struct TypeName {
   Position position;
 };
 
+// `x COLLATE "name"` is a call of this with x and the name as a string.
+inline constexpr char collate_function[] = "WITH COLLATION";
+
 // NOT LIKE, NOT IN, NOT BETWEEN, IS NOT NULL and IS NOT DISTINCT FROM are a logical_not around the plain form.
 // `a || b` is a call of CONCAT, and ILIKE, SIMILAR TO, EXTRACT and the JSON operators become calls too. COUNT(*) is a
 // call without arguments. The ORDER BY of an aggregate is a last argument: a STRUCT with field names like

@@ -50,6 +50,8 @@ std::optional<std::int64_t> read_row_count(TokenCursor& in, EnclosingQuery& quer
 TypeName read_cast_type(TokenCursor& in);
 // Of a column, a parameter or a defined type.
 TypeName read_declared_type(TokenCursor& in);
+// What follows COLLATE.
+std::string read_collation_name(TokenCursor& in);
 // The parentheses after VARCHAR.
 std::int64_t read_text_length(TokenCursor& in);
 bool at_interval(const TokenCursor& in);

@@ -368,6 +368,13 @@ class ExpressionParser {
     return rewrite(result, [&](const ExprPtr& it) { return it == member ? make_expr(marked) : nullptr; });
   }
 
+  // The word may also be an alias.
+  bool at_collation() const {
+    const Token& name = in_.peek(1);
+    return in_.peek().is("COLLATE") && (name.kind == TokenKind::string || name.kind == TokenKind::quoted_identifier ||
+                                        (name.kind == TokenKind::word && name.text.contains('_')));
+  }
+
   ExprPtr postfix() {
     const bool is_parenthesized = in_.peek().is("(");
     ExprPtr base = primary();
@@ -387,6 +394,9 @@ class ExpressionParser {
         in_.expect("]");
       } else if (!in_.peek(1).is("*") && in_.accept("->")) {
         base = node(ExprKind::field, at, in_.identifier(), {base});
+      } else if (at_collation() && in_.accept("COLLATE")) {
+        base = node(ExprKind::call, at, collate_function,
+                    {base, node(ExprKind::string_literal, at, read_collation_name(in_))});
       } else if (in_.peek(1).is("TIME") && in_.accept("AT", "TIME")) {
         in_.expect("ZONE");
         base = node(ExprKind::call, at, "TIMEZONE", {casts(primary()), base});
@@ -648,9 +658,18 @@ class ExpressionParser {
     }
     const ExprPtr result = make_aggregate(parts);
     if (!in_.peek().is("OVER") || !is_before_operand()) return result == parts.call ? result : finish(*result);
-    if (result != parts.call)
-      in_.unsupported("DISTINCT and FILTER are not supported with OVER. Use CASE in the argument, or a subquery.", at);
-    return over(parts.call);
+    if (is_distinct) in_.unsupported("DISTINCT is not supported with OVER. Use a subquery.", at);
+    return over(parts.filter ? with_filter_as_null(*parts.call, parts.filter) : parts.call);
+  }
+
+  // For the aggregates that skip NULL.
+  ExprPtr with_filter_as_null(Expr call, const ExprPtr& filter) {
+    constexpr std::string_view names[] = {"COUNT", "SUM", "AVG", "MIN", "MAX", "BOOL_AND", "BOOL_OR"};
+    if (std::ranges::count(names, call.text) == 0 || call.args.size() > 1)
+      in_.unsupported("With OVER, only COUNT, SUM, AVG, MIN, MAX, BOOL_AND and BOOL_OR take FILTER.", call.position);
+    const ExprPtr value = call.args.empty() ? make_literal(ExprKind::integer_literal, "1") : call.args[0];
+    call.args = {finish({.kind = ExprKind::searched_case, .args = {filter, value}, .position = call.position})};
+    return finish(std::move(call));
   }
 
   ExprPtr over(const ExprPtr& call) {

@@ -6,6 +6,7 @@
 
 #include "sql/syntax/grammar.h"
 #include "sql/syntax/json_rows.h"
+#include "sql/syntax/set_operations.h"
 
 namespace highwater::sql {
 namespace {
@@ -33,7 +34,8 @@ bool at_offset(const TokenCursor& in) {
 bool at_unreserved_clause(const TokenCursor& in) {
   const Token& first = in.peek();
   const Token& next = in.peek(1);
-  if (first.is("UNION")) return next.is("ALL") || next.is("SELECT") || next.is("DISTINCT") || next.is("(");
+  if (first.is("UNION") || first.is("INTERSECT") || first.is("EXCEPT"))
+    return next.is("ALL") || next.is("SELECT") || next.is("DISTINCT") || next.is("(") || next.is("VALUES");
   return (first.is("ORDER") && next.is("BY")) || (first.is("USING") && next.is("(")) ||
          (first.is("FOR") && next.is("SYSTEM_TIME")) || at_offset(in) ||
          (first.is("FETCH") && (next.is("FIRST") || next.is("NEXT"))) || first.is("EMIT") || first.is("PARTITION");
@@ -174,11 +176,6 @@ bool has_result_clauses(const Query& query) {
   return !query.order_by.empty() || query.emit != Emit::none || query.limit || query.offset;
 }
 
-Query select_all_from(Query inner, Position at) {
-  return {.select = {{.kind = SelectItem::Kind::all_columns, .position = at}},
-          .from = {.position = at, .query = std::make_shared<Query>(std::move(inner))}};
-}
-
 // Replaces the names that WITH and WINDOW define by their definitions.
 class QueryParser {
  public:
@@ -216,16 +213,16 @@ class QueryParser {
     std::vector<Relation> with = read_with();
     const bool is_parenthesized = in_.peek().is("(");
     Windows windows;
-    Query result = operand(windows);
+    Query result = intersection(windows);
     const auto is_complete = [&] { return has_result_clauses(result) || !result.with.empty(); };
     if (is_parenthesized && (is_complete() || !result.union_all.empty()) && in_.peek().is("UNION"))
       result = select_all_from(std::move(result), at);
-    while (in_.accept("UNION")) {
+    for (result = differences(std::move(result)); in_.accept("UNION"); result = differences(std::move(result))) {
       const bool removes_duplicates = !in_.accept("ALL");
       if (removes_duplicates) in_.accept("DISTINCT");
       count_subqueries(removes_duplicates ? 2 : 1, at);
       Windows own;
-      result.union_all.push_back(std::make_shared<Query>(operand(own)));
+      result.union_all.push_back(std::make_shared<Query>(intersection(own)));
       if (!removes_duplicates) continue;
       result = select_all_from(std::move(result), at);
       result.is_distinct = result.is_union = true;
@@ -246,7 +243,35 @@ class QueryParser {
     return result;
   }
 
-  // Of UNION ALL.
+  // INTERSECT binds more tightly than UNION and EXCEPT.
+  Query intersection(Windows& windows) {
+    Query result = operand(windows);
+    while (!in_.error() && in_.peek().is("INTERSECT")) {
+      const SetOperation operation = read_set_operator(SetOperation::Kind::intersect);
+      Windows own;
+      result = make_set_operation(std::move(result), operand(own), operation);
+    }
+    return result;
+  }
+
+  Query differences(Query result) {
+    while (!in_.error() && in_.peek().is("EXCEPT")) {
+      const SetOperation operation = read_set_operator(SetOperation::Kind::except);
+      Windows own;
+      result = make_set_operation(std::move(result), intersection(own), operation);
+    }
+    return result;
+  }
+
+  SetOperation read_set_operator(SetOperation::Kind kind) {
+    const Position at = in_.take().position;
+    const bool keeps_duplicates = in_.accept("ALL");
+    if (!keeps_duplicates) in_.accept("DISTINCT");
+    count_subqueries(set_operation_subqueries, at);
+    return {kind, keeps_duplicates, at};
+  }
+
+  // Of a set operation.
   Query operand(Windows& windows) {
     if (in_.peek().is("VALUES")) return values();
     if (!in_.peek().is("(")) return select(windows);

@@ -3,6 +3,7 @@
 #include <charconv>
 #include <cmath>
 
+#include "common/foundation/base/text.h"
 #include "common/foundation/base/whole_number.h"
 #include "sql/syntax/grammar.h"
 #include "sql/syntax/interval_text.h"
@@ -157,6 +158,11 @@ TypeName read_declared_type(TokenCursor& in) {
   TypeName& scalar = type.name == "ARRAY" && !type.arguments.empty() ? type.arguments[0] : type;
   if (scalar.name == "TIMESTAMP WITH TIME ZONE") scalar.name = "TIMESTAMPTZ";
   return type;
+}
+
+std::string read_collation_name(TokenCursor& in) {
+  if (in.peek().kind == TokenKind::string) return in.string();
+  return in.peek().kind == TokenKind::word ? lower_case(in.take().text) : in.identifier();
 }
 
 std::int64_t read_text_length(TokenCursor& in) {

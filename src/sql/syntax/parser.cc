@@ -11,6 +11,7 @@ ColumnDefinition read_column(TokenCursor& in) {
   ColumnDefinition column{.position = in.position()};
   column.name = in.identifier();
   column.type = read_declared_type(in);
+  if (in.peek().is("COLLATE") && in.accept("COLLATE")) column.collation = read_collation_name(in);
   if (in.accept("KEY")) {
     column.role = ColumnRole::key;
   } else if (in.accept("PRIMARY", "KEY")) {

@@ -163,7 +163,7 @@ TEST_CASE("an error explains the syntax of other dialects") {
   CHECK(outcome("SELECT ABS(SELECT a FROM t) FROM s;").contains("parentheses of its own"));
   CHECK(outcome("INSERT INTO s VALUES ((SELECT 1));").contains("only in a query"));
   CHECK(outcome("SELECT * FROM s MATCH_RECOGNIZE (PATTERN (a));").contains("MATCH_RECOGNIZE is not supported"));
-  CHECK(outcome("SELECT a FROM s EXCEPT SELECT a FROM t;").contains("NOT IN"));
+  CHECK(outcome("SELECT a FROM s NATURAL JOIN t;").contains("USING"));
   CHECK(outcome("SELECT a FROM s JOIN t u USING a;").contains("USING (x)"));
   CHECK(outcome("SELECT a FROM TABLE(CUMULATE(TABLE s));").contains("TUMBLE, HOP and UNNEST"));
   CHECK(outcome("CREATE VIEW v AS SELECT a FROM s;").contains("CREATE MATERIALIZED VIEW name AS"));

@@ -117,6 +117,8 @@ std::string implicit_name(const ExprPtr& expr) {
     return is_case(*expr) ? "CASE" : catalog_name_of(*expr->type);
   }
   if (expr->kind == ExprKind::cast || expr->kind == ExprKind::subscript) return implicit_name(expr->args[0]);
+  if (expr->kind == ExprKind::call && expr->text == collate_function && !expr->args.empty())
+    return implicit_name(expr->args[0]);
   if (expr->kind == ExprKind::make_array) return "ARRAY";
   if (expr->kind == ExprKind::aggregate_call) return implicit_name(split_aggregate(expr).call);
   if (is_over(*expr)) return implicit_name(split_over(*expr).call);

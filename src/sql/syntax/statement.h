@@ -162,6 +162,7 @@ struct ColumnDefinition {
   TypeName type;
   ColumnRole role = ColumnRole::value;
   std::string header_key;
+  std::string collation = {};
   Position position;
 };
 

@@ -91,8 +91,6 @@ constexpr Construct constructs[] = {
     {"(|) @ INSERT|UPDATE|DELETE|MERGE", "WITH around INSERT, UPDATE, DELETE or MERGE is not supported."},
 
     // Queries.
-    {"EXCEPT", "EXCEPT is not supported. Write WHERE x NOT IN (SELECT ...)."},
-    {"INTERSECT", "INTERSECT is not supported. Write WHERE x IN (SELECT ...)."},
     {"GROUPING SETS", "GROUPING SETS are not supported. Combine one GROUP BY for each set with UNION ALL."},
     {"... ROLLUP|CUBE (", "{} is not supported. Combine one GROUP BY for each set with UNION ALL."},
     {"GROUP BY DISTINCT|ALL", bare_text},
@@ -134,7 +132,7 @@ constexpr Construct constructs[] = {
     // Expressions.
     {"BETWEEN SYMMETRIC|ASYMMETRIC", "{} is not supported. Use LEAST and GREATEST."},
     {"@ OVERLAPS", "OVERLAPS is supported only as (start, end) OVERLAPS (start, end)."},
-    {"COLLATE", "COLLATE is not supported, except for \"C\", \"POSIX\" and \"default\". Text is ordered by its bytes."},
+    {"COLLATE", "COLLATE needs a name in double quotes, and follows an expression or the type of a column."},
     {"COLLATION FOR", bare_text},
     {"IS @ DOCUMENT|NORMALIZED|NFC|NFD|NFKC|NFKD|JSON|OF", bare_text},
     {"IS NOT @ DOCUMENT|NORMALIZED|NFC|NFD|NFKC|NFKD|JSON|OF", bare_text},

@@ -7,6 +7,7 @@
 #include <map>
 
 #include "common/foundation/base/nearest_word.h"
+#include "sql/types/collation.h"
 #include "sql/types/database_type.h"
 
 namespace highwater::sql {
@@ -97,6 +98,14 @@ Type Type::with_database_type(const DatabaseType& type) const {
   const bool is_of_elements = is(TypeKind::array) && type.is_computable() && type.kind != DatabaseType::Kind::vector;
   Type copy = is_of_elements ? array(element().with_database_type(type)) : *this;
   copy.database_type_ = type;
+  copy.collation_ = collation_;
+  return copy;
+}
+
+Type Type::with_collation(const Collation& collation) const {
+  Type copy = is(TypeKind::array) ? array(element().with_collation(collation)) : *this;
+  copy.database_type_ = database_type_;
+  copy.collation_ = collation;
   return copy;
 }
 
@@ -189,7 +198,11 @@ std::optional<Type> common_type(const Type& left, const Type& right) {
   if (left.is(TypeKind::null)) return right;
   if (right.is(TypeKind::null)) return left;
   if (left == right && (is_captured_type(left) || is_captured_type(right))) return common_captured_type(left, right);
-  if (left == right) return left.database_type() == right.database_type() ? left : left.with_database_type({});
+  if (left == right) {
+    const Type type = left.database_type() == right.database_type() ? left : left.with_database_type({});
+    return left.collation() == right.collation() ? type
+                                                 : type.with_collation(prevailing(left.collation(), right.collation()));
+  }
   if (left.is_numeric() && right.is_numeric()) {
     const TypeKind wider = std::max(left.kind(), right.kind());
     if (wider != TypeKind::decimal) return Type(wider);

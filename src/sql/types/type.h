@@ -76,6 +76,7 @@ struct DatabaseType {
     // Only in queries of PostgreSQL's catalog, so these are never stored. See system_type.h.
     system,
     vector,
+    sort_key,  // a STRING that stands for an enum or a jsonb, and is no text
   };
 
   Kind kind = Kind::none;
@@ -86,6 +87,17 @@ struct DatabaseType {
 
   bool is_computable() const { return kind >= Kind::calendar_interval; }
   bool operator==(const DatabaseType&) const = default;
+};
+
+// By which text is compared. See collation.h.
+struct Collation {
+  // A later one prevails.
+  enum class Origin : std::uint8_t { database, column, clause };
+
+  std::string name;  // empty if nothing has named one
+  Origin origin = Origin::database;
+
+  bool operator==(const Collation&) const = default;
 };
 
 class Type {
@@ -125,6 +137,10 @@ class Type {
   const DatabaseType& database_type() const { return database_type_; }
   // The elements of an ARRAY get a computable one too, unless it is that of a vector.
   Type with_database_type(const DatabaseType& type) const;
+  // Neither text() nor == depends on it. A column that is no text passes its database's on.
+  const Collation& collation() const { return collation_; }
+  // The elements of an ARRAY get it too.
+  Type with_collation(const Collation& collation) const;
 
   // As ksqlDB prints it: "STRUCT<`A` DECIMAL(4, 2)>".
   std::string text() const;
@@ -138,6 +154,7 @@ class Type {
   int precision_ = 0;
   int scale_ = 0;
   DatabaseType database_type_;
+  Collation collation_;
   std::shared_ptr<const Children> children_;
 };
 

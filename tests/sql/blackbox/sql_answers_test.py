@@ -153,7 +153,7 @@ class Captured(AnswersTest):
             self.platform.tool("console-consumer", "--topic", f"shop.public.{name}", "--from-beginning", "--max-messages", "1",
                                "--formatter-property", "print.value=false")
         declare = "CREATE TABLE {0} WITH (kafka_topic='shop.public.{0}', format='AVRO', envelope='DEBEZIUM');"
-        self.ksql(declare.format("series"))
+        self.ksql(declare.format("series").replace("TABLE", "SOURCE TABLE"))
         self.await_answer("SELECT at FROM series", ["00:00:00.000001"])
         terms = ", ".join(f"{term} AS c{number}" for number, term in enumerate(self.TERMS))
         self.ksql(declare.format("t") + "CREATE MATERIALIZED VIEW whole AS SELECT * FROM t;"

@@ -98,8 +98,9 @@ class CapturedTypes(CapturedTypesTest):
         self.assertEqual(self.rows("SELECT n FROM tickets ORDER BY rank LIMIT 2;"), [[2], [3]])
         by_size = self.sql.post("/query", {"ksql": "SELECT n FROM tickets ORDER BY attrs->'size';"})
         self.assertIn("order of TICKETS.ATTRS", by_size.headers["Highwater-Notice"])
-        self.ksql("CREATE TABLE as_text AS SELECT id, rank FROM tickets WHERE rank > 'low';")
-        eventually("a warning", lambda: self.answer("SELECT * FROM as_text") and "order of TICKETS.RANK" in str(self.ours.notices))
+        self.ksql("CREATE TABLE above AS SELECT id, n FROM tickets WHERE rank > 'low';")
+        expected = self.database.run("SELECT COUNT(*) FROM tickets WHERE rank > 'low'")
+        eventually("the rows", lambda: self.ours.query("SELECT COUNT(*) FROM above") == [[expected]] and not self.ours.notices)
         for name, (select, _) in VIEWS.items():
             self.database.run(f"CREATE VIEW {name} AS {select}")
             self.ours.query(f"CREATE MATERIALIZED VIEW {name} AS {select}")
@@ -136,7 +137,7 @@ class UnreadableStart(CapturedTypesTest):
         for count, label in enumerate(("urgent", "overdue"), 1):
             self.database.run(f"ALTER TYPE priority ADD VALUE '{label}'")
             self.database.run(f"UPDATE tickets SET rank = '{label}' WHERE n = 5")
-            eventually(label, lambda count=count: self.server.output.count("now has the new labels") == count)
+            eventually(label, lambda count=count: self.server.output.count("now has the labels") == count)
 
 
 if __name__ == "__main__":

@@ -55,6 +55,10 @@ VIEWS = [
     "SELECT id AS a, regexp_matches(name, '([a-n])(n)?', 'g')::text AS b FROM u",
     "SELECT id AS a, (regexp_matches(name, '[bn]', 'g'))[1] AS b FROM u",
     "SELECT id AS a, unnest(regexp_matches(name, '(.)(.)', 'g')) AS b FROM u",
+    *(f"SELECT author AS a, 1 AS b FROM p {operator} SELECT nullif(id, 3), 1 FROM u" for operator in ("EXCEPT", "EXCEPT ALL", "INTERSECT")),
+    "SELECT author AS a, 1 AS b FROM p INTERSECT ALL SELECT id % 3, 1 FROM p",
+    "SELECT id AS a, count(*) FILTER (WHERE weight > 0) OVER (PARTITION BY author) AS b, "
+    "sum(score) OVER (ORDER BY id ROWS BETWEEN 1 FOLLOWING AND UNBOUNDED FOLLOWING) AS c FROM p",
     *(rows + query for rows in SPELLED for query in EQUATING)]
 PULLS = [
     "SELECT u.id, x.* FROM u LEFT JOIN LATERAL (SELECT count(*), sum(score) FROM (SELECT * FROM p WHERE author = u.id ORDER BY id LIMIT 2) p) x ON true ORDER BY 1",
@@ -86,11 +90,13 @@ PULLS = [
     "SELECT id, unnest(tags) FROM u ORDER BY 1, 2",
     "SELECT jsonb_array_elements_text(to_jsonb(tags)) AS t FROM u WHERE id = 1",
     "SELECT regexp_matches('a1 b2', '(.)([0-9])', 'g'), '[5, 6]'::jsonb -> 0::int, INTERVAL '1.5' DAY",
+    "SELECT 1 EXCEPT SELECT 2",
+    "SELECT id FROM p EXCEPT SELECT id FROM u INTERSECT SELECT 2 UNION ALL SELECT 3 EXCEPT ALL (SELECT id FROM p ORDER BY id DESC LIMIT 2) ORDER BY 1",
+    "SELECT id FROM u WHERE id IN (SELECT author FROM p WHERE p.id > u.id EXCEPT VALUES (2)) ORDER BY id",
+    "SELECT DATE '2024-02-29' + TIME '13:25:00.000001', TIME '01:00' + DATE '1969-12-31'",
     "VALUES (1, 'a'), (2, 'b')"]
 # By the words that the error must have.
 REFUSED = {
-    "EXCEPT": ["SELECT 1 EXCEPT SELECT 2", "(SELECT id FROM u) EXCEPT ALL (SELECT id FROM p)"],
-    "INTERSECT": ["SELECT id FROM u WHERE id > 1 INTERSECT SELECT 2"],
     "GROUPING SETS": ["SELECT team FROM u GROUP BY GROUPING SETS ((team), ())"],
     "ROLLUP": ["SELECT team FROM u GROUP BY ROLLUP (team)"],
     "CUBE": ["SELECT team FROM u GROUP BY CUBE (team, name)"],
@@ -126,12 +132,11 @@ REFUSED = {
     "GROUPS": ["SELECT sum(id) OVER (ORDER BY id GROUPS 1 PRECEDING) FROM u"],
     "EXCLUDE": ["SELECT sum(id) OVER (ORDER BY id ROWS 1 PRECEDING EXCLUDE TIES) FROM u"],
     "named window": ["SELECT sum(id) OVER (w ORDER BY id) FROM u WINDOW w AS (PARTITION BY team)"],
-    "FILTER": ["SELECT count(*) FILTER (WHERE id > 1) OVER () FROM u"],
+    "FILTER": ["SELECT array_agg(id) FILTER (WHERE id > 1) OVER () FROM u"],
     "NTH_VALUE": ["SELECT nth_value(id, 2) OVER () FROM u"],
     "row constructor": ["SELECT 1 FROM u WHERE (id, name) > (1, 'a')"],
     "OVERLAPS": ["SELECT (now(), INTERVAL '1 day') OVERLAPS (now(), now())"],
     "SYMMETRIC": ["SELECT 1 BETWEEN SYMMETRIC 2 AND 0"],
-    "COLLATE": ['SELECT name FROM u ORDER BY name COLLATE "ucs_basic"'],
     "NORMALIZED": ["SELECT name IS NOT NORMALIZED FROM u"],
     "OVERLAY": ["SELECT overlay('abc' PLACING 'x' FROM 2)"],
     "VARIADIC": ["SELECT concat(VARIADIC ARRAY['a'])"],

@@ -174,7 +174,7 @@ class CapturedViews(NodeTest):
         self.assertTrue(databases)
         self.expire_input()
         self.start()
-        until(PATIENCE, "the warning", lambda: "without its microseconds" in self.warnings())
+        until(PATIENCE, "the warning", lambda: "without the microseconds" in self.warnings())
         self.continue_views()
         self.assertEqual({path: path.read_text() for path in databases}, databases, "a store was rebuilt")
 

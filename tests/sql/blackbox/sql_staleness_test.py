@@ -332,7 +332,13 @@ class Connectors(StalenessTest):
                 else:
                     self.assertEqual(self.await_warning_of(query, "PLAIN.PERIOD").count(advice), 1)
         self.await_failure("SELECT at FROM copied_due", "has listed a gap in COPIED, column at")
-        self.assertEqual(self.read("SELECT id FROM copied_due")[1], "")
+        self.ksql("""CREATE MATERIALIZED VIEW whole AS SELECT * FROM copied_due;
+            CREATE MATERIALIZED VIEW counts AS SELECT COUNT(*) AS n, COUNT(at) AS times FROM whole;
+            CREATE MATERIALIZED VIEW timed AS SELECT COUNT(*) AS n FROM whole WHERE at IS NOT NULL;""")
+        for query in "SELECT id FROM copied_due", "SELECT id FROM whole", "SELECT n FROM counts":
+            self.await_answer(query, ["1"])
+        for query in "SELECT at FROM whole", "SELECT times FROM counts", "SELECT n FROM timed", "SELECT * FROM counts":
+            self.assertIn("column at", self.failure(query), query)
         self.assertIn(advice, str(self.worker.get(path_of("copied", "status"))))
         self.assertNotIn(advice, capture("exact", {}))
         self.await_answer("SELECT due FROM exact_due", ["2023-02-28"])
@@ -356,42 +362,18 @@ class Connectors(StalenessTest):
             self.await_warning_of(f"SELECT {column} FROM spans", f"T.{column.upper()}, whose intervals")
         self.await_answer("SELECT SUM(short) FROM spans", ["-22:00:00"])
 
-    def test_another_order_of_text_reaches_the_readers_who_depend_on_it(self):
+    def test_another_equality_of_text_reaches_the_readers_who_depend_on_it(self):
         database = self.enterContext(Postgres())
-        database.run("""CREATE EXTENSION citext; CREATE TABLE t (id int PRIMARY KEY, name text COLLATE "en-x-icu", code text, mail citext);
-            INSERT INTO t VALUES (1, 'apple', 'a', 'a'), (2, 'Banana', 'B', 'A')""")
-        registry = self.platform.start("registry").url
-        self.start({"ksql.schema.registry.url": registry})
-        self.capture(database, "fruit", "public.t", avro_converters(registry))
-        eventually("the topic", lambda: "fruit.public.t" in self.topics())
-        self.ksql("""CREATE SOURCE TABLE t WITH (kafka_topic='fruit.public.t', format='AVRO', envelope='DEBEZIUM');
-            CREATE MATERIALIZED VIEW ends AS SELECT MAX(name) AS last, COUNT(*) AS n FROM t;
-            CREATE MATERIALIZED VIEW labels AS SELECT id, UPPER(name) AS label, code FROM t;""")
-        self.await_answer("SELECT n FROM ends", ["2"])
-        self.await_answer("SELECT COUNT(*) FROM labels", ["2"])
-        self.await_answer("SELECT COUNT(*) FROM t", ["2"])
-        for query in ("SELECT name FROM t ORDER BY name LIMIT 1", "SELECT name FROM t ORDER BY 1", "SELECT * FROM ends", "SELECT id FROM t WHERE name < 'b'",
-                      "SELECT id FROM labels ORDER BY label", "WITH c AS (SELECT name AS x FROM t) SELECT RANK() OVER (ORDER BY x) FROM c",
-                      "SELECT STRING_AGG(code, ',' ORDER BY name) FROM t", "SELECT id FROM t WHERE name = (SELECT last FROM ends)"):
-            self.assertIn("depends on the order of T.NAME. ", self.read(query)[1], query)
-        self.assertIn("comparisons of T.MAIL", self.read("SELECT COUNT(DISTINCT mail) FROM t")[1])
-        for query in ("SELECT * FROM t ORDER BY id", "SELECT name FROM t WHERE name <> 'apple' GROUP BY name", "SELECT MAX(code) FROM labels",
-                      "SELECT name FROM t ORDER BY LENGTH(name)", "SELECT id AS name FROM t ORDER BY name", "SELECT id FROM t WHERE LOWER(mail) = 'a'"):
-            self.assertEqual(self.read(query)[1], "", query)
-
-    def test_the_text_in_a_document_has_the_collation_of_the_database(self):
-        database = self.enterContext(Postgres())
-        database.run("CREATE DATABASE words TEMPLATE template0 LOCALE_PROVIDER icu ICU_LOCALE 'en'")
-        database.run("""CREATE TABLE t (id int PRIMARY KEY, doc jsonb); INSERT INTO t VALUES (1, '{"name": "apple", "size": 2}')""", database="words")
+        database.run("CREATE EXTENSION citext; CREATE TABLE t (id int PRIMARY KEY, mail citext); INSERT INTO t VALUES (1, 'a'), (2, 'A')")
         self.start()
-        self.capture(database, "words", "public.t", JSON | {"database.dbname": "words"})
-        self.declare("t", "doc STRING", "words.public.t", "SOURCE")
-        self.ksql("CREATE MATERIALIZED VIEW docs AS SELECT id, doc FROM t;")
-        self.await_answer("SELECT id FROM docs", ["1"])
-        self.await_answer("SELECT id FROM t", ["1"])
-        for query in ("SELECT id FROM t ORDER BY doc->>'name'", "SELECT MAX(doc->'a'#>>'{b}') FROM docs", "SELECT k FROM t, jsonb_object_keys(doc) k ORDER BY k"):
-            self.assertIn("depends on the order of T.DOC. ", self.read(query)[1], query)
-        for query in ("SELECT id FROM t WHERE doc->>'name' = 'a' ORDER BY (doc->>'size')::int", "SELECT id FROM t WHERE doc->'size' > '1'"):
+        self.capture(database, "fruit", "public.t")
+        self.declare("t", "mail STRING", "fruit.public.t", "SOURCE")
+        self.ksql("CREATE MATERIALIZED VIEW counted AS SELECT COUNT(DISTINCT mail) AS mails, COUNT(*) AS n FROM t;")
+        self.await_answer("SELECT n FROM counted", ["2"])
+        self.await_answer("SELECT COUNT(*) FROM t", ["2"])
+        for query in ("SELECT COUNT(DISTINCT mail) FROM t", "SELECT * FROM counted", "WITH c AS (SELECT mail AS x FROM t) SELECT RANK() OVER (ORDER BY x) FROM c"):
+            self.assertIn("comparisons of T.MAIL", self.read(query)[1], query)
+        for query in ("SELECT * FROM t ORDER BY id", "SELECT mail FROM t ORDER BY LENGTH(mail)", "SELECT id FROM t WHERE LOWER(mail) = 'a'"):
             self.assertEqual(self.read(query)[1], "", query)
 
 

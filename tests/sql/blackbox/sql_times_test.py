@@ -109,16 +109,23 @@ class Sessions(PostgresTest):
         berlin, utc = Client(self, self.port, BERLIN), Client(self, self.port)
         berlin.query("CREATE TABLE visits (id INT PRIMARY KEY, seen TIMESTAMPTZ) WITH (kafka_topic='visits', format='JSON', partitions=1)")
         berlin.query("INSERT INTO visits VALUES (1, '2024-06-30 23:30:00+00')")
-        for name, select in {"days": "COUNT(*), seen::date AS day FROM visits GROUP BY 2", "hours": "EXTRACT(hour FROM seen)::int AS hour FROM visits"}.items():
+        for name, select in {"days": "COUNT(*), seen::date AS day FROM visits GROUP BY 2", "hours": "EXTRACT(hour FROM seen)::int AS hour FROM visits",
+                             "stored": "* FROM visits"}.items():
             berlin.query(f"CREATE MATERIALIZED VIEW {name} AS SELECT {select}")
             self.assertNotIn("WARNING", str(berlin.notices))
         eventually("the day", lambda: utc.query("SELECT * FROM days") == [["1", "2024-07-01"]])
         self.assertEqual(utc.query("SELECT count FROM days"), [["1"]])
         eventually("the hour", lambda: utc.query("SELECT * FROM hours") == [["1"]])
-        frame = "SELECT COUNT(*) OVER (ORDER BY seen RANGE BETWEEN INTERVAL '1 day' PRECEDING AND CURRENT ROW) FROM visits"
+        frame = "SELECT COUNT(*) OVER (ORDER BY seen RANGE BETWEEN INTERVAL '1 day' PRECEDING AND CURRENT ROW) FROM stored"
         self.assertEqual(utc.query(frame), [["1"]])
         berlin.exchange(b"Q", frame + "\0")
         self.assertIn("Days have no fixed length", berlin.error)
+
+    def test_a_cursor_computes_in_the_zone_of_its_declaration(self) -> None:
+        self.start()
+        client = Client(self, self.port)
+        client.query("BEGIN; SET LOCAL TIME ZONE 'Asia/Tokyo'; DECLARE c CURSOR WITH HOLD FOR SELECT (timestamptz '2024-01-01 20:00+00')::date; COMMIT")
+        self.assertEqual(client.query("FETCH c"), [["2024-01-02"]])
 
     def test_apply_finds_no_change_in_a_stream_with_an_instant(self) -> None:
         self.start()
