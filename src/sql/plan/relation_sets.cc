@@ -107,7 +107,6 @@ SqlResult<ExprPtr> quoted_value_as(const ExprPtr& quoted, const Type& type) {
   if (is_instant(type) || is_precise_instant(type)) return cast_by_name(quoted, "TIMESTAMPTZ");
   if (is_precise_time(type)) return cast_by_name(quoted, "TIMESTAMP");
   if (is_real(type)) return cast_by_name(quoted, "REAL");
-  if (type.is(TypeKind::bytes)) return cast_by_name(quoted, "BYTEA");
   if (type.is(TypeKind::decimal)) return cast_by_name(quoted, "NUMERIC");
   if (type.is(TypeKind::array) && !is_enum(type.element())) {
     HW_ASSIGN(const ExprPtr element, quoted_value_as(quoted, type.element()));

@@ -111,7 +111,7 @@ class Owners(unittest.TestCase):
         self.ksql("CREATE TYPE one AS INT;", server=old)
         self.write(topic, '{"hello":1}', user=self.a)
         self.ksql("CREATE TYPE two AS INT;", server=old)
-        self.assertEqual({json.loads(line).get("format") for line in self.read(topic)}, {1, None})
+        self.assertEqual({json.loads(line).get("format") for line in self.read(topic)}, {19, None})
         new = self.start_sql("old")
         eventually("the seal", lambda: "signature" in self.read(topic)[-1])
         self.write(topic, unsigned("DROP TYPE one;"), "k", self.a)

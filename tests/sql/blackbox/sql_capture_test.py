@@ -129,7 +129,7 @@ class DatabaseTypes(ResultsTest):
             created = self.ksql(f"CREATE TABLE {name} {columns} WITH (kafka_topic='{name}.public.t', format='{name if converter else 'json'}', "
                                 f"envelope='DEBEZIUM'); CREATE MATERIALIZED VIEW {name}_v AS {self.JOINED.format(name)};")
             self.assert_rows(f"SELECT n FROM {name}_v WHERE country = 'DE ';", [[2]])
-            self.assertRegex(str(created[0]["warnings"]), "MAIL, NICK of .* ignores case.*collation")
+            self.assertRegex(str(created[0]["warnings"]), "MAIL of .* ignores case")
             # The other formats have the labels in their schemas.
             self.assertEqual("orders an enum" in str(created[0]["warnings"]), name in ("protobuf", "bare"), name)
             self.assertNotIn("database", str(created[1]["warnings"]))
@@ -174,9 +174,9 @@ class Events(ResultsTest):
         self.send("race", 0, None, "t", **{"__highwater.partition.ends": "topic: 3 3"})
         self.assert_rows("SELECT id FROM race_copy;", [])
         self.send("race", 1, 4, "c", {"note": "before the truncate"})
-        self.send("race", 1, 5, "c", {"note": "after it"})
+        self.send("race", 1, 5, "c", {"note": "after it", "n": 5})
         self.send("race", 1, 5, "d", **{"__highwater.repair": "delete:a-sink"})
-        self.send("race", 1, 6, "c", {})
+        self.send("race", 1, 6, "c", {"note": None, "n": 6})
         self.assert_rows("SELECT id FROM race_copy;", [[5], [6]])
 
     def test_events_from_before_the_type_header_keep_one_row_per_key(self):

@@ -133,7 +133,7 @@ class OfPostgresql(CollationsTest):
         for query in ("SELECT id FROM t ORDER BY address", "SELECT MAX(address) FROM t", "SELECT id FROM t WHERE address < '10.0.0.1'"):
             self.assertIn("cast it to TEXT", self.failure(query))
         self.await_answer("SELECT id FROM t ORDER BY address::text", ["1"], ["2"])
-        self.await_answer(r"SELECT '\x80'::bytea > '\x6100', MAX(b) FROM (SELECT '\xff'::bytea AS b UNION ALL SELECT '\x00') s", ["t", r"\xff"])
+        self.await_answer(r"SELECT '\x80'::bytea > '\x6100', MAX(b) FROM (SELECT '\xff'::bytea AS b UNION ALL SELECT '\x00'::bytea) s", ["t", r"\xff"])
         for name, error in {'"../en_US"': "not the name of a collation", "utf8mb4_turkish_ci": "none of MySQL's usual ones"}.items():
             self.assertIn(error, self.failure(f"SELECT 'a' COLLATE {name} < 'b'"))
 

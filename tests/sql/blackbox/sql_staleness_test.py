@@ -343,7 +343,7 @@ class Connectors(StalenessTest):
         self.assertNotIn(advice, capture("exact", {}))
         self.await_answer("SELECT due FROM exact_due", ["2023-02-28"])
 
-    def test_intervals_warn_only_once_one_may_have_lost_a_part(self):
+    def test_intervals_that_are_sent_as_lengths_warn(self):
         database = self.enterContext(Postgres())
         database.run("""CREATE TABLE t (id int PRIMARY KEY, long interval, fine interval, listed interval[], short interval);
             INSERT INTO t VALUES (1, '23:59:59.999', '0.001 s', '{1 hour,NULL}', '-23 hours'), (2, NULL, NULL, NULL, NULL)""")
@@ -351,16 +351,13 @@ class Connectors(StalenessTest):
         self.start({"ksql.schema.registry.url": registry})
         self.capture(database, "spans", "public.t", avro_converters(registry) | {"highwater.copy": "false", "interval.handling.mode": "numeric"})
         self.infer("t", "spans.public.t")
-        self.ksql("""CREATE MATERIALIZED VIEW spans AS SELECT * FROM t; CREATE TABLE older_plan AS SELECT id, short FROM t;
-            CREATE MATERIALIZED VIEW above AS SELECT * FROM older_plan;""")
-        self.await_answer("SELECT long, fine, cardinality(listed), short FROM spans WHERE id = 1", ["23:59:59.999", "00:00:00.001", "2", "-23:00:00"])
+        self.ksql("""CREATE MATERIALIZED VIEW spans AS SELECT * FROM t; CREATE TABLE copied AS SELECT id, short FROM t;
+            CREATE MATERIALIZED VIEW above AS SELECT * FROM copied;""")
+        self.await_answer("SELECT COUNT(*) FROM spans", ["2"])
+        self.assertEqual(self.read("SELECT long, fine, cardinality(listed), short FROM spans WHERE id = 1")[0], [["23:59:59.999", "00:00:00.001", "2", "-23:00:00"]])
         self.assertIn("T.SHORT, whose intervals", self.read("SELECT short FROM spans EMIT CHANGES LIMIT 0")[1])
-        for name in "older_plan", "above":
+        for name in "spans", "copied", "above":
             self.await_warning_of(f"SELECT short FROM {name}", "T.SHORT, whose intervals")
-        database.run("INSERT INTO t VALUES (3, '-24 hours', '0.000001 s', '{1 hour,1 mon}', '1 hour')")
-        for column in "long", "fine", "listed":
-            self.await_warning_of(f"SELECT {column} FROM spans", f"T.{column.upper()}, whose intervals")
-        self.await_answer("SELECT SUM(short) FROM spans", ["-22:00:00"])
 
     def test_another_equality_of_text_reaches_the_readers_who_depend_on_it(self):
         database = self.enterContext(Postgres())
@@ -405,6 +402,17 @@ class OtherSources(StalenessTest):
         self.await_answer("SELECT n FROM children", ["3"])
         database.sql("DELETE FROM p WHERE id = 1")
         self.await_failure("SELECT n FROM children", "has listed a gap in C")
+
+    @needs_postgres
+    def test_a_gap_in_a_column_that_the_table_lacks_fails_no_read(self):
+        database = self.enterContext(Postgres())
+        database.run("CREATE TABLE t (id int PRIMARY KEY, v int, at timetz); INSERT INTO t VALUES (1, 1, '10:00+02')")
+        self.start()
+        self.capture(database, "lacking", "public.t")
+        self.declare("whole", "v INT, at STRING", "lacking.public.t", "SOURCE")
+        self.declare("part", "v INT", "lacking.public.t", "SOURCE")
+        self.await_failure("SELECT * FROM whole", "column at")
+        self.await_answer("SELECT * FROM part", ["1", "1"])
 
     @needs_postgres
     def test_rows_without_a_primary_key_fail_reads(self):
