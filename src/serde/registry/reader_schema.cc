@@ -30,7 +30,7 @@ Result<ParsedSchemaPtr> find_reader_schema(Registry& registry, const ReaderSearc
   std::size_t most = 0;
   auto found = registry.by_version(search.subject);
   const int latest = found ? found->version : 0;
-  for (int version = latest;;) {
+  for (int searched = 1;; ++searched) {
     if (is_unreachable(found)) return std::unexpected(found.error());
     if (found && found->schema->format() == search.format) {
       const std::size_t count = count_known_fields(*found->schema, search);
@@ -38,8 +38,8 @@ Result<ParsedSchemaPtr> find_reader_schema(Registry& registry, const ReaderSearc
       if (count > most) best = found->schema;
       most = std::max(most, count);
     }
-    if (--version < 1 || latest - version == max_searched_versions) return best;
-    found = registry.by_version(search.subject, version);
+    if (searched >= std::min(latest, max_searched_versions)) return best;
+    found = registry.by_version(search.subject, latest - searched);
   }
 }
 

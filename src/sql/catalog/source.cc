@@ -121,6 +121,9 @@ Columns Source::star_columns() const {
   if (shown && !window) {
     for (const std::string& each : *shown)
       if (const Column* column = find(each)) all.push_back(*column);
+    if (!has_envelope) return all;
+    for (const Column& added : columns)
+      if (std::ranges::count(*shown, added.name) == 0) all.push_back(added);
     return all;
   }
   all = with_role(columns, ColumnRole::key);

@@ -94,6 +94,7 @@ struct Source {
   bool has_envelope = false;  // its records are change events, and its columns those of their rows
   bool skips_errors = false;  // ON_ERROR='SKIP'
   // Of a view: the columns that it has selected, in that order. Its topic has the key first, which may be generated.
+  // Of a captured table: its first columns, in the database's order.
   std::optional<std::vector<std::string>> shown;
   std::string statement;
   // These follow from the query of a derived source, in milliseconds.
@@ -114,8 +115,8 @@ struct Source {
   bool holds_null_key() const {
     return is_view && kind == SourceKind::table && has_optional_wrapping(key_format.kind) && !key_format.unwrapped;
   }
-  bool has_own_star() const { return shown && !window; }
-  // What `*` selects: a view's shown columns, and otherwise the key and then the rest.
+  bool has_own_star() const { return shown && !window && !has_envelope; }
+  // What `*` selects: the shown columns, and otherwise the key and then the rest.
   Columns star_columns() const;
   // What a query can name: ROWTIME, ROWPARTITION, ROWOFFSET, the window bounds if any, then the declared columns.
   Columns readable_columns() const;

@@ -146,6 +146,8 @@ class SourceBuilder {
     for (const RecordPart part : {RecordPart::key, RecordPart::value}) HW_TRY(infer(part));
     if (source_.columns.empty())
       return invalid("The statement declares no columns, and its format has no schema to infer them from.");
+    // The views of an existing table rely on its order.
+    if (source_.has_envelope) source_.shown = existing ? existing->shown : database_order();
     if (existing && statement_.or_replace && source_.has_envelope && statement_.columns.empty())
       source_.columns = with_earlier_columns(*existing, source_);
     if (source_.has_envelope) HW_TRY(add_database_types(source_, existing.get(), context_.environment));
@@ -360,6 +362,24 @@ class SourceBuilder {
     source_.columns.insert(part == RecordPart::key ? source_.columns.begin() : source_.columns.end(), columns.begin(),
                            columns.end());
     return {};
+  }
+
+  // Nothing if the key comes first anyway.
+  std::optional<std::vector<std::string>> database_order() const {
+    Columns row = source_.columns;
+    if (statement_.columns.empty()) {
+      // Without known columns, inference skips no field of the key.
+      Source unknown = source_;
+      unknown.columns.clear();
+      row = infer_columns(unknown, RecordPart::value, context_.environment.registry(), nullptr).value_or(row);
+    }
+    std::vector<std::string> names;
+    for (const Column& field : row) {
+      const Column* column = source_.find(field.name);
+      names.push_back(column != nullptr ? field.name : upper_case(field.name));
+    }
+    if (std::ranges::equal(names, source_.star_columns(), {}, {}, &Column::name)) return std::nullopt;
+    return names;
   }
 
   SqlResult<void> choose_wrapping() {

@@ -159,7 +159,9 @@ SqlResult<FromClause::Input> FromClause::read_source(const Relation& relation) c
     node->keys[0].columns.resize(source->columns_of(RecordPart::key).size());
     node->window.reset();
   }
-  if (context_.rules.keeps_record_keys && !source->has_own_star())
+  const bool has_own_order =
+      source->has_own_star() || (source->shown && source->has_envelope && is_postgres_pull(context_));
+  if (context_.rules.keeps_record_keys && !has_own_order)
     return Input{relation.alias, node, ksql_star(*source, query_, context_.use)};
   for (const Column& column : source->star_columns()) input.star.push_back(column.name);
   // Without a view's generated key, the reader of its changes could not tell which row each one replaces.

@@ -448,19 +448,52 @@ class ExpressionParser {
     if (!in_.accept("(")) return named(at);
     if (at_select()) return subquery({.kind = ExprKind::scalar_query, .position = at});
     ExprPtr inner = expression();
-    if (in_.peek().is(",")) return overlaps(inner, at);
+    if (in_.peek().is(",")) return row_test(inner, at);
     in_.expect(")");
     return inner;
   }
 
-  // The rest of `(start, end) OVERLAPS (start, end)`. The array gives the four times one type.
-  ExprPtr overlaps(const ExprPtr& first_start, Position at) {
+  // The rest of `(a, b) < (c, d)`, or of OVERLAPS.
+  ExprPtr row_test(const ExprPtr& first, Position at) {
     in_.take();
-    std::vector<ExprPtr> times{first_start, expression()};
-    if (!in_.peek().is(")") || !in_.peek(1).is("OVERLAPS")) {
-      in_.unsupported("A row constructor, such as (a, b), is not supported. Compare the columns one by one.", at);
-      return first_start;
+    std::vector<ExprPtr> left = separated(&ExpressionParser::expression, ",");
+    left.insert(left.begin(), first);
+    if (left.size() == 2 && in_.peek(1).is("OVERLAPS")) return overlaps(std::move(left), at);
+    for (const std::string_view op : {"=", "<>", "!=", "<", "<=", ">", ">="}) {
+      if (!in_.peek(1).is(op) || !in_.peek(2).is("(") || at_select(3)) continue;
+      for (const std::string_view token : {std::string_view(")"), op, std::string_view("(")}) in_.expect(token);
+      const std::vector<ExprPtr> right = separated(&ExpressionParser::expression, ",");
+      in_.expect(")");
+      return row_comparison(left, op == "!=" ? "<>" : op, right, at);
     }
+    in_.unsupported(
+        "A row constructor, such as (a, b), can only be compared with another. Name the columns one by one.", at);
+    return first;
+  }
+
+  // The first pair that is not equal decides. An order copies its operands, so they must be shallow.
+  ExprPtr row_comparison(const std::vector<ExprPtr>& left, std::string_view op, const std::vector<ExprPtr>& right,
+                         Position at) {
+    constexpr std::size_t max_width = 16;
+    constexpr std::uint32_t max_operand_depth = 10;
+    const auto is_deep = [](const ExprPtr& operand) { return operand->depth > max_operand_depth; };
+    if (left.size() != right.size()) in_.fail("The compared rows have different numbers of values.", at);
+    if (left.size() > max_width || std::ranges::any_of(left, is_deep) || std::ranges::any_of(right, is_deep))
+      in_.unsupported("A compared row may have at most 16 values, each nested at most 10 deep.", at);
+    if (in_.error()) return left[0];
+    const auto pair = [&](std::size_t i, std::string_view sign) {
+      return node(ExprKind::comparison, at, sign, {left[i], right[i]});
+    };
+    ExprPtr result = pair(left.size() - 1, op);
+    for (std::size_t i = left.size() - 1; i-- > 0;) {
+      if (op != "<>") result = node(ExprKind::logical_and, at, {}, {pair(i, "="), result});
+      if (op != "=") result = node(ExprKind::logical_or, at, {}, {pair(i, op == "<>" ? op : op.substr(0, 1)), result});
+    }
+    return result;
+  }
+
+  // After the first two times of `(start, end) OVERLAPS (start, end)`. The array gives the four times one type.
+  ExprPtr overlaps(std::vector<ExprPtr> times, Position at) {
     for (const char* token : {")", "OVERLAPS", "("}) in_.expect(token);
     for (const char* after : {",", ")"}) {
       times.push_back(expression());

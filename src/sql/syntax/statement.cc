@@ -132,6 +132,7 @@ std::string implicit_name(const ExprPtr& expr) {
   }
   const bool has_name = expr->kind == ExprKind::column || expr->kind == ExprKind::field ||
                         (expr->kind == ExprKind::call && expr->names.empty());
+  if (expr->kind == ExprKind::call && expr->text.starts_with("JSON_GET")) return "?COLUMN?";  // an operator
   // A parameter has the same name with every value.
   return has_name && expr->text != "TO_BYTES" && expr->text != "FILTER" ? expr->text : "?COLUMN?";
 }
