@@ -23,8 +23,8 @@ def main() -> int:
     parser.add_argument("--collation", choices=COLLATIONS, default=Options.collation, help="of the database")
     parser.add_argument("--patience", type=float, default=10, help="seconds after which a view's wrong answer counts")
     parser.add_argument("--shrinks", type=int, default=20, help="how many differences are shrunk")
-    parser.add_argument("--ignores", nargs="+", default=[], choices=["scale", "star", "names", "types", "warning"],
-                        help="the zeros at the end of a numeric, the columns of a view's *, or a kind of difference")
+    parser.add_argument("--ignores", nargs="+", default=[], choices=["scale", "names", "types", "warning"],
+                        help="the zeros at the end of a numeric, or a kind of difference")
     given = parser.parse_args()
     options = Options(**{it.name: getattr(given, it.name) for it in dataclasses.fields(Options)})
 

@@ -54,10 +54,10 @@ def number_without_zeros(text: str) -> str:
 
 
 def canonical(of: int, text: str | None, ignored: set[int]) -> str | None:
+    if of in FLOATS and text == "-0":
+        return "0"  # sums and the keys of views drop this sign
     if text is None or of not in ignored:
         return text
-    if of in FLOATS:
-        return repr(float(text) + 0)
     if of == JSONB:
         return repr(json.loads(text, parse_float=number_without_zeros, parse_int=str))
     return number_without_zeros(str(interval_length(text)) if of == INTERVAL else text)
@@ -65,9 +65,7 @@ def canonical(of: int, text: str | None, ignored: set[int]) -> str | None:
 
 def ignored_forms(query: str) -> set[int]:
     """The types whose equal values count as the same in this query's answer."""
-    if CHOOSES.search(query):
-        return {*FLOATS, NUMERIC, INTERVAL, JSONB}
-    return set(FLOATS) if "sum(" in query else set()  # a sum of only -0 is 0 here
+    return {NUMERIC, INTERVAL, JSONB} if CHOOSES.search(query) else set()
 
 
 def compare(ours: Answer, theirs: Answer, ignored: set[int], *, is_ordered: bool) -> Difference | None:

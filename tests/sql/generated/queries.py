@@ -104,6 +104,7 @@ class Generator:
             (2, lambda: test(f"$0 IS {negation}NULL")),
             (1, lambda: test(f"$0 IS {negation}DISTINCT FROM $1", operand())),
             (1, lambda: test(f"$0 {negation}IN ($1, $2)", operand(), operand())),
+            (0.5, lambda: test(f"($0, $1) {sign} ($2, $3)", self.column("int", scope), operand(), self.column("int", scope))),
             (1, lambda: test(f"$0 {negation}BETWEEN $1 AND $2", operand(), operand())),
             (3 * (size > 0), lambda: node(self.rng.choice(["($0 OR $1)", "($0 OR $1)", "($0 AND $1)", "(NOT $0 OR $1)"]), part(), part(), kind="bool")),
             (2 * (depth > 0), lambda: node(f"({negation}EXISTS ($0))", self.select(depth - 1, scope).text, kind="bool")),
@@ -246,7 +247,7 @@ class Generator:
     def combined(self, depth: int) -> Query:
         left = self.select(depth, [])
         right = self.select(0, [], [self.comparable(it) if it in ("small", "int") and self.chance(0.3) else it for it in left.types])
-        operator = self.rng.choices(["UNION ALL", "UNION", "INTERSECT", "EXCEPT", "INTERSECT ALL", "EXCEPT ALL"], [8, 6, 1, 1, 0.5, 0.5])[0]
+        operator = self.rng.choices(["UNION ALL", "UNION", "INTERSECT", "EXCEPT", "INTERSECT ALL", "EXCEPT ALL"], [4, 3, 2, 2, 1, 1])[0]
         first, second = ("($0)" if left.text.directions else "$0"), ("($1)" if right.text.directions else "$1")
         types = [mine if theirs == "small" else theirs for mine, theirs in zip(left.types, right.types, strict=True)]
         return Query(node(f"{first} {operator} {second}", left.text, right.text, kind=QUERY), types)

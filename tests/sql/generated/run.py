@@ -27,7 +27,7 @@ from .tables import TABLES, Tables
 from .tree import Node
 
 LIBC_LOCALE = "en_US.utf8"
-COLLATIONS = {"C": "", "icu": "LOCALE_PROVIDER icu ICU_LOCALE 'en'", "libc": f"LOCALE '{LIBC_LOCALE}'"}
+COLLATIONS = {"C": "LOCALE 'C.utf8'", "icu": "LOCALE_PROVIDER icu ICU_LOCALE 'en'", "libc": f"LOCALE '{LIBC_LOCALE}'"}
 VIEWS_AT_ONCE, VIEW_SHRINKS = 20, 12
 
 
@@ -43,7 +43,7 @@ class Options:
     collation: str = "C"
     patience: float = PATIENCE  # in seconds, for which a view's wrong answer may stay the same
     shrinks: int = 3  # so many differences are shrunk
-    ignores: Sequence[str] = ()  # "scale" of a numeric; "star": the columns of a view are read by name; a kind of difference
+    ignores: Sequence[str] = ()  # "scale" of a numeric, or a kind of difference
 
 
 @dataclass
@@ -75,8 +75,7 @@ class GeneratedQueries(PostgresTest):
                 subprocess.run(["localedef", "-i", "en_US", "-f", "UTF-8", f"{folder}/{LIBC_LOCALE}"], check=True)
                 self.enterContext(mock.patch.dict(os.environ, LOCPATH=folder))
         self.database = self.enterContext(Postgres())
-        if self.options.collation != "C":
-            self.database.run(f"DROP DATABASE postgres; CREATE DATABASE postgres TEMPLATE template0 {COLLATIONS[self.options.collation]}", database="template1")
+        self.database.run(f"DROP DATABASE postgres; CREATE DATABASE postgres TEMPLATE template0 {COLLATIONS[self.options.collation]}", database="template1")
         if "libc" in self.options.families:
             self.database.run(f"CREATE COLLATION english (locale = '{LIBC_LOCALE}')")
 
@@ -148,8 +147,6 @@ class GeneratedQueries(PostgresTest):
         theirs, name = ask(self.theirs, str(query)), f"v{next(self.view_numbers)}"
         if theirs.error or len(set(theirs.names)) < len(theirs.names):
             return "", None
-        if "star" in self.options.ignores and not re.fullmatch(r"x\d|version", theirs.names[-1]):
-            return "", None
         report.counts["view"] += 1
         created = self.ask_ours(f"CREATE MATERIALIZED VIEW {name} AS {query}")
         if created.is_internal_error():
@@ -159,8 +156,7 @@ class GeneratedQueries(PostgresTest):
         return "" if created.error else name, None
 
     def read_view(self, name: str, query: Node, theirs: Answer) -> Difference | None:
-        columns = ", ".join(f'"{it}"' for it in theirs.names) if "star" in self.options.ignores else "*"
-        return self.difference(query, self.ask_ours(f"SELECT {columns} FROM {name}"), theirs, is_ordered=False)
+        return self.difference(query, self.ask_ours(f"SELECT * FROM {name}"), theirs, is_ordered=False)
 
     def lasting_differences(self, views: dict[str, Node]) -> dict[str, Difference]:
         expected = {name: answer for name, query in views.items() if not (answer := ask(self.theirs, str(views[name]))).error}

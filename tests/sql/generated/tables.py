@@ -19,7 +19,7 @@ class Tables:
         labels = ", ".join(f"'{it}'" for it in TYPES["mood"].values)
         script = [f"CREATE TYPE mood AS ENUM ({labels})"]
         for name, key in TABLES.items():
-            script.append(f"CREATE TABLE {name} ({' int, '.join(key)} int, k int, {columns}, version serial, PRIMARY KEY ({', '.join(key)}))")
+            script.append(f"CREATE TABLE {name} (k int, {' int, '.join(key)} int, {columns}, version serial, PRIMARY KEY ({', '.join(key)}))")
             script += [self.insert(name) for _ in range(LAST_ID)]
         return "; ".join(script)
 
@@ -31,7 +31,7 @@ class Tables:
 
     def insert(self, table: str) -> str:
         key = [self.rng.randint(1, LAST_ID), self.rng.randint(1, 2)][:len(TABLES[table])]
-        return f"INSERT INTO {table} VALUES ({', '.join([*map(str, key), self.link(), *map(self.value, self.types)])}) ON CONFLICT DO NOTHING"
+        return f"INSERT INTO {table} VALUES ({', '.join([self.link(), *map(str, key), *map(self.value, self.types)])}) ON CONFLICT DO NOTHING"
 
     def change(self) -> str:
         table, row, other = self.rng.choice(list(TABLES)), self.rng.randint(1, LAST_ID), self.rng.randint(1, LAST_ID)
