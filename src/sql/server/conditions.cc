@@ -197,9 +197,10 @@ void AnswerCheck::add_faults(const PersistentQuery& query, const Faults& faults,
       found.push_back({Finding::Kind::wrong, fmt::format("An upstream query {}.", fault_predicate(fault, nullptr))});
       continue;
     }
+    const std::string_view cause(fault.text.data(), fault.text.find_last_not_of('.') + 1);
     const bool has_cause = !fault.text.empty() && session_.rights().to_read(*query.plan).has_value();
     found.push_back({Finding::Kind::wrong, fmt::format("Query {} {}{}{}{}. {}", query.id, fault_predicate(fault, input),
-                                                       fault.place, has_cause ? ": " : "", has_cause ? fault.text : "",
+                                                       fault.place, has_cause ? ": " : "", has_cause ? cause : "",
                                                        fault_remedy(fault, input, *skipping))});
   }
 }
@@ -230,7 +231,11 @@ void AnswerCheck::add_gaps(const Source& table, const PersistentQuery* reader, c
   if (table.kind != SourceKind::table || table.derived) return;
   const std::vector<ConnectorGap> gaps = session_.backend.captures.gaps_of(table.topic);
   if (gaps.empty()) return;
-  const ColumnNames columns = table.has_envelope ? columns_used(table, reader, 0) : std::nullopt;
+  ColumnNames columns = table.has_envelope ? columns_used(table, reader, 0) : std::nullopt;
+  if (table.has_envelope && !columns) {
+    columns.emplace();
+    for (const Column& column : table.columns) columns->insert(column.name);
+  }
   // A query has no row from an earlier topic with this name.
   cdc::Replacement start{{reader != nullptr ? property_or(reader->topic_ids, table.topic, "") : "", {}}, INT64_MAX};
   if (faults != nullptr && faults->replacements.contains(table.topic)) start = faults->replacements.at(table.topic);

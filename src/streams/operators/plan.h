@@ -70,6 +70,7 @@ struct TopicSpec {
   bool lowers_timestamps = false;    // see Graph::lower_refused_timestamps()
   bool checks_partitioning = false;  // see Graph::check_partitioning(), also for the next
   bool accepts_other_partitioners = false;
+  bool keeps_partitions = false;     // see repartition_strays()
   bool requires_order = false;       // see Graph::require_order()
   std::size_t key_suffix_bytes = 0;  // of a source: the window, which partitioners leave out
 };

@@ -234,6 +234,12 @@ NodeId route_by_input_key(Graph& graph, NodeId stream, const StoreSpec& rows, st
                         {.name = rows.name, .partitions = partitions, .may_be_ordered = true}, rows.format, place);
 }
 
+NodeId repartition_strays(Graph& graph, NodeId stream, const StoreSpec& rows, std::int32_t partitions) {
+  return add_round_trip(const_cast<GraphBody&>(graph.body()), stream,
+                        {.name = rows.name, .partitions = partitions, .may_be_ordered = true, .keeps_partitions = true},
+                        rows.format);
+}
+
 void observe_drops(Graph& graph, DropObserver observer) {
   const_cast<GraphBody&>(graph.body()).on_drop = std::move(observer);
 }

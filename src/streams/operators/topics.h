@@ -20,6 +20,10 @@ using KeyPartitioner = std::int32_t (*)(std::string_view key, std::int32_t count
 NodeId route_by_input_key(Graph& graph, NodeId stream, const StoreSpec& rows, std::int32_t partitions,
                           KeyPartitioner partitioner);
 
+// Repartitions a stream by the key that it has. While every record stays in its partition, so does event time, as it
+// would without the repartition: a partition that is ahead closes no window of another one.
+NodeId repartition_strays(Graph& graph, NodeId stream, const StoreSpec& rows, std::int32_t partitions);
+
 void observe_drops(Graph& graph, DropObserver observer);
 void keep_notes(Graph& graph, std::shared_ptr<TaskNotes> notes);
 

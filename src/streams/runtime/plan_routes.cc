@@ -68,6 +68,16 @@ bool combines_inputs(const Plan& plan, const Subtopology& part) {
   return !part.stores.empty() && (part.inputs.size() > 1 || plan.graph.topics[part.inputs.front()].is_internal);
 }
 
+bool keeps_partitions(const Plan& plan, std::int32_t subtopology) {
+  bool has_sink = false;
+  for (const NodeSpec& node : plan.graph.nodes) {
+    if (node.subtopology != subtopology || !is_sink(node)) continue;
+    if (!plan.graph.topics[*node.topic].keeps_partitions) return false;
+    has_sink = true;
+  }
+  return has_sink;
+}
+
 }  // namespace
 
 Routes describe_routes(const Plan& plan, const TopicLayout& layout, const std::string& application,
@@ -86,6 +96,7 @@ Routes describe_routes(const Plan& plan, const TopicLayout& layout, const std::s
       if (std::ranges::any_of(plan.graph.nodes, [&](const auto& node) { return is_sink(node) && node.topic == input; }))
         own.insert(application);
       route.writers = std::move(own);
+      route.keeps_partitions = keeps_partitions(plan, index);
     }
   }
   return routes;

@@ -274,8 +274,8 @@ void ProgressTracker::evaluate(TopicNode& node, std::int64_t epoch) {
     node.is_known = node.is_known && input.is_known;
     follow_tasks(node, feed, input);
     // A single task may write any partition.
-    node.is_repartitioned =
-        node.is_repartitioned || node.is_internal || input.is_repartitioned || route.partitions == 1;
+    node.is_repartitioned = node.is_repartitioned || (node.is_internal && !route.keeps_partitions) ||
+                            input.is_repartitioned || route.partitions == 1;
     std::int32_t& count = tasks[{feed.application, route.subtopology}];
     count = std::max(count, route.partitions);
     own.may_mix = own.may_mix || (input.frontier.may_mix && !route.keeps_order);

@@ -65,13 +65,14 @@ std::uint32_t topology_hash(const Routes& routes) {
 bool Route::feeds(std::string_view topic) const { return !outputs || outputs->contains(name_hash(topic)); }
 
 std::string Statement::encode() const {
-  std::string text = fmt::format(
-      "{};{};{};{};{};{};{}{}{}{}{}{}{}{};{};{};{};{};{};{};{};{};", statement_format, topology, generation, inputs,
-      route.subtopology, route.partitions, route.is_internal ? "i" : "", route.keeps_order ? "o" : "",
-      task.mixes ? "m" : "", task.retimes ? "r" : "", task.regresses ? "b" : "", task.writes_stream ? "s" : "",
-      task.has_outliers ? "j" : "", task.is_unfinished ? fmt::format("u{}", finished) : "", task.time,
-      task.held == max_time ? -1 : std::max<std::int64_t>(task.held, 0), task.newest, task.disorder, waiting.end,
-      waiting.time, list_text(route.outputs), list_text(route.writers));
+  std::string text =
+      fmt::format("{};{};{};{};{};{};{}{}{}{}{}{}{}{}{};{};{};{};{};{};{};{};{};", statement_format, topology,
+                  generation, inputs, route.subtopology, route.partitions, route.is_internal ? "i" : "",
+                  route.keeps_order ? "o" : "", route.keeps_partitions ? "k" : "", task.mixes ? "m" : "",
+                  task.retimes ? "r" : "", task.regresses ? "b" : "", task.writes_stream ? "s" : "",
+                  task.has_outliers ? "j" : "", task.is_unfinished ? fmt::format("u{}", finished) : "", task.time,
+                  task.held == max_time ? -1 : std::max<std::int64_t>(task.held, 0), task.newest, task.disorder,
+                  waiting.end, waiting.time, list_text(route.outputs), list_text(route.writers));
   for (const auto& [index, value] : cursors) fmt::format_to(std::back_inserter(text), "{}:{},", index, value);
   if (task.dropped >= 0) fmt::format_to(std::back_inserter(text), ";{}", task.dropped);
   append_note(text, note);
@@ -95,6 +96,7 @@ std::optional<Statement> Statement::decode(std::string_view text) {
   const std::string_view flags = take_until(text, ';');
   read.route.is_internal = flags.contains('i');
   read.route.keeps_order = flags.contains('o');
+  read.route.keeps_partitions = flags.contains('k');
   read.task.mixes = flags.contains('m');
   read.task.retimes = flags.contains('r');
   read.task.regresses = flags.contains('b');

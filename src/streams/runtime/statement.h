@@ -22,6 +22,7 @@ struct Route {
   // Both are missing if they do not fit in a statement.
   std::optional<std::set<std::uint32_t>> outputs = std::set<std::uint32_t>();  // by name_hash()
   std::optional<std::set<std::string>> writers = std::set<std::string>();
+  bool keeps_partitions = false;  // a task writes only its own partition of a repartition topic, unless it `mixes`
 
   bool feeds(std::string_view topic) const;
   bool operator==(const Route&) const = default;

@@ -33,20 +33,6 @@ class GrowthTest(TopicsTest):
         self.broker = Topics(port)
         self.addCleanup(self.broker.speaker.close)
 
-    def start_with_stored(self, text, *topics):
-        """As an earlier release has stored the statements: their queries do not repartition these topics. Returns the last query."""
-        author = self.start({"ksql.service.id": f"{topics[0]}-author"})
-        query = self.ksql(text)[-1]["commandStatus"]["queryId"]
-        self.assertEqual(author.stop(), 0)
-        lines = self.platform.committed(f"_confluent-ksql-{topics[0]}-author_command_topic", "--keys", "|").splitlines()
-        commands = [(key, json.loads(value) | {"javaPartitioned": topics}) for key, value in (line.split("|", 1) for line in lines)]
-        stored = f"_confluent-ksql-{self.id()[-30:]}_command_topic"
-        self.topic("--create", stored, "--partitions", "1", "--config", "retention.ms=-1")
-        self.platform.tool("produce", stored, "--keys", "|", input="".join(f"{key}|{json.dumps(value)}\n" for key, value in commands))
-        self.sql = self.start()
-        self.assertNotIn("repartition", self.explain(query)["topology"])
-        return query
-
     def grow(self, topic, count=3, assignments=None):
         request = {"Topics": [{"Name": topic, "Count": count, "Assignments": assignments}], "TimeoutMs": PATIENCE * 1000}
         self.assertEqual(self.broker.speaker.call(CREATE_PARTITIONS, 2, request)["Results"][0]["ErrorCode"], 0)

@@ -86,6 +86,7 @@ class Commits(ResultsTest):
     def test_skipped_records_and_failed_values_are_in_the_status_of_all_servers(self):
         servers = [self.start(), self.start()]
         query = self.create(stream("odd", 3) + "CREATE MATERIALIZED VIEW large AS SELECT COUNT(*) AS n, SUM(v * 5000) AS s FROM odd;")
+        self.ksql("ALTER MATERIALIZED VIEW large SET (ON_ERROR='SKIP');")
         self.assert_rows("SELECT n, s FROM large;", [[0, None]])
         self.assertIsNone(self.explain(query)["lastRecordError"])
         self.write("odd", 0, ("a", {"v": "n/a"}, START), ("a", {"v": 1}, START))

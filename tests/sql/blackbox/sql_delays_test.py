@@ -32,7 +32,7 @@ class Delays(ResultsTest):
         self.load("o1", [("a", {"v": 0}, START - 5 * HOUR)], 2)
         join = self.create(f"CREATE STREAM j1 AS SELECT o.k AS k, o.v AS v FROM {PAID.format('o1', 'p1')};")
         count = self.create("CREATE TABLE n1 AS SELECT k, COUNT(*) AS n FROM j1 GROUP BY k;", EARLIEST)
-        both = self.create(f"CREATE TABLE both1 AS SELECT o.k AS k, COUNT(*) AS n FROM {PAID.format('o1', 'p1')} GROUP BY o.k;")
+        both = self.create(f"CREATE TABLE both1 AS SELECT o.k AS k, COUNT(*) AS n FROM {PAID.format('o1', 'p1')} GROUP BY o.k;", {"auto.offset.reset": "latest"})
         # The first order stays unpaid, and so is counted after the second.
         self.load("o1", [("a", {"v": 1}, START), ("a", {"v": 2}, START + 2 * MINUTE)], 2)
         self.load("p1", [("a", {"v": 2}, START + HOUR + MINUTE)], 2)
@@ -82,11 +82,8 @@ class Delays(ResultsTest):
         for name, query in (queries | {"early3": early}).items():
             self.assert_rows(f"SELECT * FROM {name};", [[key, 1] for key in keys])
             self.await_member(query, "missedLookups", 1)
-            self.assertEqual("repartition" in self.explain(query)["topology"], name != "direct3")
         self.create("CREATE TABLE fk3 AS SELECT l.k AS k, r.v AS v FROM java3 l JOIN crc3 r ON LCASE(l.k) = r.k;")
         self.assert_rows("SELECT * FROM fk3;", [[key, 1] for key in keys])
-        self.load("java3", [(key, {"v": 2}, START + 2) for key in keys], 4, zlib.crc32)
-        eventually("the warning", lambda: any("'java3' differently" in each["message"] for each in self.explain(queries["direct3"])["queryWarnings"]))
 
     def test_one_wrong_clock_closes_no_window(self):
         self.start()

@@ -122,7 +122,8 @@ class EventTime(EventTimeTest):
 
         def copy(name, properties):
             self.topic("--create", name, "--config", "max.message.bytes=2000")
-            return self.create(f"CREATE STREAM {name} WITH (KAFKA_TOPIC='{name}') AS SELECT * FROM mixed;", EARLIEST | properties)
+            return self.create(f"CREATE STREAM {name} WITH (KAFKA_TOPIC='{name}') AS SELECT * FROM mixed;",
+                               EARLIEST | {"processing.guarantee": "at_least_once"} | properties)
         skips = {"ksql.fail.on.production.error": False}
         copy("skipped", skips)
         copy("skipped_once", skips | EXACTLY_ONCE)

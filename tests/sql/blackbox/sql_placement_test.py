@@ -73,6 +73,12 @@ class Placement(ResultsTest):
         for name in "of_none", "of_one":
             self.assert_rows(f"SELECT * FROM {name};", [[key, 2] for key in KEYS])
 
+    def test_a_stored_count_without_a_repartition_warns_of_a_second_partitioner(self):
+        query = self.start_with_stored(stream("direct", 4) + "CREATE TABLE direct_n AS SELECT k, COUNT(*) AS n FROM direct GROUP BY k;", "direct")
+        self.load("direct", 1, 4, zlib.crc32)
+        self.load("direct", 2, 4, murmur2)
+        self.await_warning(query, "'direct' differently")
+
     def test_a_union_goes_on_without_a_deleted_topic_and_reads_it_when_it_returns(self):
         self.start({"metadata.max.age.ms": 200, "ksql.query.retry.backoff.initial.ms": 200})
         self.ksql(stream("gone", 3) + stream("stays", 2))

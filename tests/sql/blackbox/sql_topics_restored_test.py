@@ -87,9 +87,7 @@ class Restored(TopicsTest):
         self.assert_rows("SELECT n FROM newer_n;", [[4]])
 
     def test_a_count_outlasts_a_source_that_was_recreated_with_fewer_partitions(self) -> None:
-        self.start({"ksql.query.retry.backoff.max.ms": 200})
-        self.ksql(stream("narrow", 3))
-        query = self.create(COUNT.format("narrow"))
+        query = self.start_with_stored(stream("narrow", 3) + COUNT.format("narrow"), "narrow", settings={"ksql.query.retry.backoff.max.ms": 200})
         self.produce("narrow", 2)
         self.assert_rows("SELECT n FROM narrow_n;", [[2]])
         for total, restarts in (3, False), (4, True):

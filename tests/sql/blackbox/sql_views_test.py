@@ -56,7 +56,7 @@ class Views(TopicsTest):
         self.ksql(f"CREATE MATERIALIZED VIEW whole {select} CREATE TABLE as_ksql {select}")
         query = self.create(view("early"), {"auto.offset.reset": "latest"})
         self.insert("early", [("a", 100)])
-        for name, total in ("whole", 112), ("as_ksql", 100), ("early_v", 100):
+        for name, total in ("whole", 112), ("as_ksql", 112), ("early_v", 100):
             self.assert_rows(f"SELECT total FROM {name};", [[total]])
         self.create(view("early", "COUNT(*) AS n"), {"auto.offset.reset": "latest"})
         self.await_replaced(query)
@@ -161,11 +161,11 @@ class Views(TopicsTest):
     def test_tables_go_on_after_partitions_are_added(self):
         self.start()
         self.ksql(table("more") + stream("events"))
-        self.insert("more", ROWS)  # enough to show Java's partitioner
+        self.insert("more", ROWS)
         self.ksql(table("more", kind="SOURCE TABLE").replace("TABLE more", "TABLE more_t"))
         self.insert("events", [("before", 1)])
-        self.ksql("CREATE MATERIALIZED VIEW more_v AS SELECT COUNT(*) AS n, SUM(v) AS total FROM more;"
-                  "CREATE TABLE sums AS SELECT k, SUM(v) AS total FROM events GROUP BY k;")
+        self.ksql("CREATE MATERIALIZED VIEW more_v AS SELECT COUNT(*) AS n, SUM(v) AS total FROM more;")
+        self.create("CREATE TABLE sums AS SELECT k, SUM(v) AS total FROM events GROUP BY k;", {"auto.offset.reset": "latest"})
         self.insert("events", ROWS)
         self.assert_rows("SELECT n, total FROM more_v;", [[40, 780]])
         self.assert_rows("SELECT * FROM sums;", ROWS)

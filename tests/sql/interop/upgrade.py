@@ -70,6 +70,7 @@ def main() -> int:
         replace_broker(deployment, options.binary)
         deployment.topics.write(third + deployment.markers)
         deployment.start_server(LONG_SESSIONS)
+        deployment.skip_bad_records()
         deployment.open_push_queries()
         outcome = scenario.conclude(deployment, database)
         assert databases and all(path.read_text() == identity for path, identity in databases.items()), "a store was rebuilt"

@@ -93,6 +93,10 @@ class Deployment:
         self.topics.write(markers([source for source in self.sources if source.is_constant], [*self.marker_keys, LAST_MARKER], START - DAY))
         self.execute("".join(source.statement for source in self.sources))
 
+    def skip_bad_records(self) -> None:
+        """Some have no key or no time, which would fail reads."""
+        self.execute("".join(f"ALTER {source.kind} {source.name} SET (ON_ERROR='SKIP');" for source in self.sources))
+
     def create_queries(self, queries: list[Query] | None = None) -> None:
         """In one script."""
         created, script = queries or writers(self.queries), ""

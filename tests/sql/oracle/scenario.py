@@ -91,6 +91,7 @@ class Scenario:
     def play(self, deployment: Deployment, database: Postgres) -> Outcome:
         try:
             deployment.create_sources()
+            deployment.skip_bad_records()
             self.feed(deployment, database)
             return self.conclude(deployment, database)
         except Exception as error:

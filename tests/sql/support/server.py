@@ -38,6 +38,20 @@ class SqlTest(DocTest):
         self.sql = getattr(self, "sql", server)
         return server
 
+    def start_with_stored(self, text, *topics, settings=None):
+        """As an earlier release has stored the statements: their queries do not repartition these topics. Returns the last query."""
+        author = self.start({"ksql.service.id": f"{topics[0]}-author"})
+        query = self.ksql(text)[-1]["commandStatus"]["queryId"]
+        self.assertEqual(author.stop(), 0)
+        lines = self.platform.committed(f"_confluent-ksql-{topics[0]}-author_command_topic", "--keys", "|").splitlines()
+        commands = [(key, json.loads(value) | {"javaPartitioned": topics}) for key, value in (line.split("|", 1) for line in lines)]
+        stored = f"_confluent-ksql-{self.id()[-30:]}_command_topic"
+        self.platform.tool("topics", "--create", "--topic", stored, "--partitions", "1", "--config", "retention.ms=-1")
+        self.platform.tool("produce", stored, "--keys", "|", input="".join(f"{key}|{json.dumps(value)}\n" for key, value in commands))
+        self.sql = self.start(settings)
+        self.assertNotIn("repartition", self.ksql(f"EXPLAIN {query};")[0]["queryDescription"]["topology"])
+        return query
+
     def ksql(self, text, server=None, status=200, **body):
         response = (server or self.sql).post("/ksql", {"ksql": text} | body)
         self.assertEqual(response.status, status, response)
