@@ -1,6 +1,7 @@
 // What the relational operators take and emit: the library's Event, whose objects are known to be rows.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <span>
 #include <utility>
@@ -9,6 +10,16 @@
 #include "sql/formats/row.h"
 
 namespace highwater::sql {
+
+// Unlike ==, these tell 1.0 from 1.00, because a row is retracted by its bytes.
+inline bool has_same_scales(const Value& left, const Value& right) {
+  if (left.type() == serde::Type::decimal) return left.as_decimal().scale() == right.as_decimal().scale();
+  return std::ranges::equal(left.items(), right.items(), has_same_scales);
+}
+inline bool same_rows(const Row* first, const Row* second) {
+  if (first == nullptr || second == nullptr) return first == second;
+  return *first == *second && std::ranges::equal(*first, *second, has_same_scales);
+}
 
 // If a step's rows change, `new_row` replaces `old_row`, and either may be null. The two need not have anything in
 // common. Otherwise `old_row` means nothing, and a change without a new row is ignored. It owns no row.

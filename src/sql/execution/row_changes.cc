@@ -18,10 +18,6 @@ const Row* map_row(const streams::Mapper& function, const RowChange& change, con
   return row != nullptr ? static_cast<const Row*>(function(change.adding(row).event())) : nullptr;
 }
 
-bool same_rows(const Row* first, const Row* second) {
-  return first == nullptr || second == nullptr ? first == second : *first == *second;
-}
-
 auto change_mapper(const streams::Mapper& of_old, const streams::Mapper& of_new) {
   return [of_old, of_new](const RowChange& change, Output& out) {
     const Row* old_row = map_row(of_old, change, change.old_row);

@@ -92,8 +92,7 @@ class GroupOperator {
     }
     state_.put({}, value_);
     const Row* after = exists ? results(change, new_) : nullptr;
-    if (before != nullptr && after != nullptr ? old_ != new_ : before != after)
-      forward(context_, change.replacing(before, after));
+    if (!same_rows(before, after)) forward(context_, change.replacing(before, after));
   }
 
  private:

@@ -157,7 +157,7 @@ class OverOperator {
 
   void emit(const RowChange& change, const Change& result) {
     const auto pointer = [](const std::optional<Row>& row) { return row ? &*row : nullptr; };
-    if (result.before != result.after)
+    if (!same_rows(pointer(result.before), pointer(result.after)))
       forward(context_, change.replacing(pointer(result.before), pointer(result.after)));
   }
 
@@ -299,7 +299,7 @@ class OverOperator {
     for (std::size_t i = first; i < end; ++i) {
       Entry& entry = entries[i];
       if (step_.limit && rows[i].results[0].as_int() > *step_.limit) rows[i].results.clear();
-      if (entry.running == rows[i].running && entry.results == rows[i].results) continue;
+      if (same_rows(&entry.running, &rows[i].running) && same_rows(&entry.results, &rows[i].results)) continue;
       Change& change = batch_->changes.try_emplace(entry.name, Change{entry.output()}).first->second;
       entry.running = std::move(rows[i].running);
       entry.results = std::move(rows[i].results);

@@ -131,11 +131,22 @@ NodePtr quotient_node(const NodePtr& left, const NodePtr& right) {
   return binary_node(type, left, right, [a, b, scale](EvalFrame& frame, const Value& first, const Value& second) {
     const serde::Decimal dividend = significant_digits(first, a);
     const serde::Decimal divisor = significant_digits(second, b);
-    auto result =
+    const auto result =
         dividend.divide(divisor, std::min(quotient_scale(dividend, divisor), scale), serde::Rounding::half_up);
-    if (result) result = result->with_scale(scale);
     return result ? Value::decimal(*result) : frame.fail(division_by_zero);
   });
+}
+
+// For +, -, * and %.
+NodePtr varying_operation_node(char op, const NodePtr& left, const NodePtr& right) {
+  const Type type =
+      decimal_result_type(op, left->type(), right->type()).with_database_type({DatabaseType::Kind::varying_scale});
+  return binary_node(
+      type, left, right,
+      [op, a = left->type(), b = right->type()](EvalFrame& frame, const Value& first, const Value& second) {
+        const auto result = decimal_operation(op, significant_digits(first, a), significant_digits(second, b), 0);
+        return result ? Value::decimal(*result) : frame.fail(division_by_zero);
+      });
 }
 
 // An interval times a fraction, or divided by one. PostgreSQL rounds to microseconds, which are then cut off.
@@ -224,9 +235,9 @@ SqlResult<NodePtr> bind_postgres_arithmetic(char op, const NodePtr& left, const 
     return checked_float_node(op, first, second);
   }
   if (kind == TypeKind::decimal && op == '/') return quotient_node(left, right);
+  if (has_varying_scale(a) || has_varying_scale(b)) return varying_operation_node(op, left, right);
   HW_ASSIGN(const NodePtr node, bind_arithmetic(op, left, right, Overflow::fail));
-  if (is_length) return retyped(node, {DatabaseType::Kind::duration});
-  return has_varying_scale(a) || has_varying_scale(b) ? retyped(node, {DatabaseType::Kind::varying_scale}) : node;
+  return is_length ? retyped(node, {DatabaseType::Kind::duration}) : node;
 }
 
 }  // namespace highwater::sql

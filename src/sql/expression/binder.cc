@@ -12,6 +12,7 @@
 #include "sql/expression/collated_operands.h"
 #include "sql/expression/database_operands.h"
 #include "sql/expression/intervals.h"
+#include "sql/expression/operand_groups.h"
 #include "sql/expression/operators.h"
 #include "sql/expression/postgres_operands.h"
 #include "sql/expression/time_precision.h"
@@ -45,6 +46,11 @@ NodePtr without_negative_zero(const NodePtr& number) {
     const Value value = number->evaluate(frame);
     return value.is_null() ? value : Value::float64(value.as_double() + 0.0);
   });
+}
+
+NodePtr full_scales_node(const NodePtr& node) {
+  return map_values(node, node->type(),
+                    [type = node->type()](EvalFrame&, const Value& value) { return with_full_scales(value, type); });
 }
 
 bool is_constant_node(const NodePtr& node) { return node->constant() != nullptr; }
@@ -244,6 +250,7 @@ class Binder {
     if (node && expr.kind == ExprKind::cast && is_planner_cast(expr.type->name)) return node;
     if (expr.kind == ExprKind::call && (expr.text == sort_key_function || expr.text == collate_function)) return node;
     if (node) node = with_result_precision(expr, *node, rules_);
+    if (node && rules_.has_full_scales && has_varying_scale((*node)->type())) node = full_scales_node(*node);
     if (!node || (rules_.is_postgres && (*node)->type().database_type().is_computable())) return node;
     return is_enum((*node)->type()) ? *node : without_database_type(*node);
   }
@@ -716,6 +723,10 @@ const Type& BoundExpr::type() const { return root_->type(); }
 const Value* BoundExpr::constant() const { return root_->constant(); }
 std::optional<std::size_t> BoundExpr::column() const { return root_->column(); }
 
+BoundExpr BoundExpr::as_key() const {
+  return type().contains(TypeKind::decimal) ? BoundExpr(full_scales_node(root_)) : *this;
+}
+
 Value BoundExpr::evaluate(std::span<const Value> row, std::string& error) const {
   EvalFrame frame{.row = row, .error = error};
   Value value = root_->evaluate(frame);
@@ -816,6 +827,7 @@ SqlResult<BoundAggregate> bind_aggregate(const Expr& call, const Scope& scope) {
   if (bound.function = replaced_aggregate(full.text, inputs, scope.rules); bound.function) {
     HW_TRY(bound.function->type().check_limits(call.position));
     for (const NodePtr& operand : operands) bound.arguments.emplace_back(operand);
+    if (scope.rules.has_full_scales) bound.function = with_full_result_scale(bound.function);
     bound.is_exact = true;
     return bound;
   }
@@ -850,6 +862,7 @@ SqlResult<BoundAggregate> bind_aggregate(const Expr& call, const Scope& scope) {
   if (scope.rules.is_postgres && full.text == "PERCENTILE_CONT" && is_duration(inputs[0]))
     bound.function = with_duration_result(bound.function);
   if (interpolates_intervals) bound.function = with_interval_result(bound.function);
+  if (scope.rules.has_full_scales) bound.function = with_full_result_scale(bound.function);
   if (has_sort_key(chosen) || needs_collation_key(chosen, scope.rules)) {
     bound.function = with_keyless_result(bound.function, chosen);
   } else if (has_text(bound.function->type()) && !inputs.empty() && !inputs[0].collation().name.empty()) {

@@ -64,6 +64,8 @@ class BoundExpr {
   const Value* constant() const;
   // The index in the row, if the expression is only a column.
   std::optional<std::size_t> column() const;
+  // Gives equal values the same bytes. See with_full_scales().
+  BoundExpr as_key() const;
 
  private:
   std::shared_ptr<const ExprNode> root_;

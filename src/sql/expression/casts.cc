@@ -1,4 +1,5 @@
 // CAST and `::`, which also accept the type names of other databases.
+#include <algorithm>
 #include <cmath>
 
 #include "common/foundation/base/utf8.h"
@@ -169,6 +170,12 @@ std::optional<Value> postgres_value(const Value& value, const Type& from, const 
     std::string text;
     append_typed_output(text, value, from, zone);
     return Value::string(text);
+  }
+  if (from.is(TypeKind::string) && has_varying_scale(to)) {
+    const std::optional<Value> number = read_postgres_text(value, to, zone);
+    const std::optional<serde::Decimal> written = serde::Decimal::parse(trim_controls(value.as_string()));
+    if (!number || !written || written->scale() >= to.scale()) return number;
+    return written->with_scale(std::max(written->scale(), 0)).transform(Value::decimal);
   }
   if (from.is(TypeKind::string)) return read_postgres_text(value, to, zone);
   return from.is_temporal() ? converted_time(value, from, to, zone) : converted_number(value, from, to);

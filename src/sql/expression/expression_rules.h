@@ -25,6 +25,7 @@ struct ExpressionRules {
   bool has_text_types = false;
   bool has_millisecond_times = false;
   bool has_utf16_order = false;
+  bool has_full_scales = false;
   bool calendar_intervals = false;  // an interval keeps its months, days and time apart
 
   // Set by the binder, for all copies of one query's rules, once a result depends on the order of an enum. May be null.

@@ -87,6 +87,14 @@ serde::Result<Value> convert_captured(const Value& value, const serde::Schema& w
   return convert_captured(Value::decimal(*number), {}, target);
 }
 
+// Gives a numeric the scale that the event has.
+void restore_scale(const cdc::Member& member, Value& value) {
+  if (value.type() != serde::Type::decimal || !cdc::is_variable_decimal(member.schema)) return;
+  const std::optional<serde::Decimal> written = cdc::variable_decimal(member.value);
+  if (written && written->scale() >= 0 && written->scale() < value.as_decimal().scale())
+    value = Value::decimal(*written);
+}
+
 bool would_be_rounded(const cdc::Member& member, const serde::Schema& target) {
   if (target.type() == serde::Type::decimal && cdc::is_variable_decimal(member.schema))
     return !cdc::variable_decimal(member.value).value_or(serde::Decimal()).with_scale(target.scale());
@@ -321,10 +329,14 @@ class ChangeEventCodec final : public RowCodec, public streams::HeaderCodec {
       serde::Result<Value> value = std::ranges::count(omitted, *index) > 0 ? Value::bytes(unavailable_mark)
                                    : is_precise                            ? convert_precise(member, types_[i])
                                                                            : convert_member(member, fields[i].schema);
+      if (value && has_varying_scale(types_[i]) && part_ == RecordPart::value &&
+          would_be_rounded(member, fields[i].schema))
+        value = serde::record_error(fmt::format("the number has more than {} places", variable_scale));
       if (!value)
         problem_ = fmt::format("column {}: {}{}", fields[i].name, value.error().text,
                                part_ == RecordPart::key ? "" : misfit_remedy);
       row[i] = std::move(value).value_or(Value());
+      if (unwraps_ && part_ == RecordPart::value && has_varying_scale(types_[i])) restore_scale(member, row[i]);
       if (unwraps_) remove_padding(i, row[i]);
     }
     return row;

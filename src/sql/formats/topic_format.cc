@@ -12,6 +12,7 @@
 #include "sql/formats/model.h"
 #include "sql/formats/schema_header.h"
 #include "sql/types/conversion.h"
+#include "sql/types/database_type.h"
 #include "sql/types/microseconds.h"
 
 namespace highwater::sql {
@@ -48,6 +49,8 @@ class TopicCodec final : public RowCodec, public streams::HeaderCodec {
     if (!has_columns_) return;
     if (has_times_as_text(format_) && std::ranges::any_of(all, contains_microseconds, &Column::type))
       for (const Column& column : wanted) text_times_.push_back({column.type, with_times_as_text(column.type)});
+    for (std::size_t i = 0; i < wanted.size(); ++i)
+      if (wanted[i].type.contains(TypeKind::decimal)) decimals_.emplace_back(i, wanted[i].type);
     schema_ = record_schema(source, part, all);
     serde::Schema target = select_columns(source, all, wanted);
     const auto may_lose_digits = [&](const Column& column) {
@@ -85,7 +88,7 @@ class TopicCodec final : public RowCodec, public streams::HeaderCodec {
     const Row& row = row_at(object);
     if (!has_columns_ || (row.size() == 1 && row[0].is_null() && (bare_ || !holds_null_))) return false;
     if (!encoder_) return codec_error(encoder_.error());
-    if (const auto written = write(text_times_.empty() ? row : as_written(row), out); !written)
+    if (const auto written = write(text_times_.empty() && decimals_.empty() ? row : as_written(row), out); !written)
       return codec_error(written.error());
     return true;
   }
@@ -135,7 +138,9 @@ class TopicCodec final : public RowCodec, public streams::HeaderCodec {
 
   const Row& as_written(const Row& row) {
     written_ = row;
-    for (std::size_t i = 0; i < text_times_.size(); ++i) written_[i] = with_times_as_text(row[i], text_times_[i].first);
+    for (const auto& [i, type] : decimals_) written_[i] = with_full_scales(std::move(written_[i]), type);
+    for (std::size_t i = 0; i < text_times_.size(); ++i)
+      written_[i] = with_times_as_text(std::move(written_[i]), text_times_[i].first);
     return written_;
   }
 
@@ -238,6 +243,7 @@ class TopicCodec final : public RowCodec, public streams::HeaderCodec {
   Value scratch_;
   // If the format has a time as text: the type of each wanted column, and the one in which it is written.
   std::vector<std::pair<Type, Type>> text_times_;
+  std::vector<std::pair<std::size_t, Type>> decimals_;  // the wanted columns that have any
   Row written_;
   std::vector<TopicCodec> cutting_;  // if this codec refuses fractions: the one that does not
   OnLostFraction on_lost_fraction_;  // until it was called

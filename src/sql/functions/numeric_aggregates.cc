@@ -4,6 +4,7 @@
 
 #include "sql/functions/aggregate_definition.h"
 #include "sql/types/conversion.h"
+#include "sql/types/database_type.h"
 
 namespace highwater::sql {
 namespace {
@@ -56,6 +57,7 @@ class Sum final : public WeightedAggregate {
       : WeightedAggregate(setup.result, setup.result), wraps_around_(setup.wraps_around) {}
 
   Value initial() const override {
+    if (has_varying_scale(type())) return Value::decimal({});
     return convert(Value::int32(0), TypeKind::integer, type(), Conversion::cast).value_or(Value());
   }
   Result<void> merge(Value& state, const Value& later) const override { return add_term(state, later, 1); }
@@ -75,8 +77,9 @@ class Sum final : public WeightedAggregate {
     if (type().is(TypeKind::float64)) {
       state = Value::float64(state.as_double() + (weight * term.as_double()));
     } else if (type().is(TypeKind::decimal)) {
-      const serde::Decimal sum = state.as_decimal() + (weight > 0 ? term.as_decimal() : -term.as_decimal());
-      if (sum.precision() > type().precision())
+      const serde::Decimal number = significant_digits(term, type());
+      const serde::Decimal sum = state.as_decimal() + (weight > 0 ? number : -number);
+      if (sum.precision() - sum.scale() > type().precision() - type().scale() && sum.sign() != 0)
         return failure("The sum exceeds " + type().text() + ". CAST its argument to a wider type");
       state = Value::decimal(sum);
     } else {

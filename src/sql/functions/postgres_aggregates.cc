@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cmath>
+#include <functional>
 #include <memory>
 #include <utility>
 #include <vector>
@@ -20,8 +21,10 @@ namespace {
 
 class ConvertedAggregate final : public Aggregate {
  public:
-  ConvertedAggregate(AggregatePtr inner, const Type& type, Value (*conversion)(const Value&))
-      : Aggregate({type, inner->state_type(), inner->can_undo()}), inner_(std::move(inner)), convert_(conversion) {}
+  ConvertedAggregate(AggregatePtr inner, const Type& type, std::function<Value(const Value&)> conversion)
+      : Aggregate({type, inner->state_type(), inner->can_undo()}),
+        inner_(std::move(inner)),
+        convert_(std::move(conversion)) {}
 
   Value initial() const override { return inner_->initial(); }
   Result<void> add(Value& state, std::span<const Value> row) const override { return inner_->add(state, row); }
@@ -34,7 +37,7 @@ class ConvertedAggregate final : public Aggregate {
 
  private:
   AggregatePtr inner_;
-  Value (*convert_)(const Value&);
+  std::function<Value(const Value&)> convert_;
 };
 
 struct ExactStatistic {
@@ -62,7 +65,7 @@ class NumericStatistic final : public Aggregate {
   Value initial() const override {
     std::vector<Value> parts{Value::int64(0)};
     for (const Type::Field& sum : state_type().fields().subspan(1))
-      parts.push_back(Value::decimal(serde::Decimal(0, sum.type.scale())));
+      parts.push_back(Value::decimal(serde::Decimal(0, has_varying_scale(input_) ? 0 : sum.type.scale())));
     return Value::structure(std::move(parts));
   }
 
@@ -87,7 +90,7 @@ class NumericStatistic final : public Aggregate {
     const int scale = std::min(quotient_scale(dividend, divisor), type().scale());
     Decimal number = dividend.divide(divisor, scale, serde::Rounding::half_up).value_or(Decimal());
     if (statistic_.is_root) number = decimal_root(number.sign() < 0 ? Decimal() : number, scale);
-    return number.with_scale(type().scale()).transform(Value::decimal).value_or(Value());
+    return Value::decimal(number);
   }
 
  private:
@@ -108,7 +111,7 @@ class NumericStatistic final : public Aggregate {
 
   Result<void> update(Value& state, const Value& value, int weight) const {
     if (value.is_null()) return {};
-    const serde::Decimal number = value.as_decimal();
+    const serde::Decimal number = significant_digits(value, input_);
     const serde::Decimal term = weight > 0 ? number : -number;
     return add_sums(state, weight, term, statistic_.has_squares ? term * number : serde::Decimal());
   }
@@ -148,16 +151,22 @@ Type postgres_sum_type(const Type& input, const Type& usual) {
   return has_varying_scale(input) ? usual.with_database_type(input.database_type()) : usual;
 }
 
+AggregatePtr with_full_result_scale(AggregatePtr function) {
+  const Type type = function->type();
+  if (!has_varying_scale(type)) return function;
+  return std::make_shared<ConvertedAggregate>(std::move(function), type,
+                                              [type](const Value& value) { return with_full_scales(value, type); });
+}
+
 AggregatePtr with_result_collation(AggregatePtr function, const Collation& collation) {
   const Type type = function->type().with_collation(collation);
   return std::make_shared<ConvertedAggregate>(std::move(function), type, [](const Value& value) { return value; });
 }
 
 AggregatePtr with_keyless_result(AggregatePtr function, const Type& type) {
-  Value (*conversion)(const Value&) = without_sort_key;
-  if (is_text(type)) conversion = [](const Value& keyed) { return Collator::value_in(keyed, TypeKind::string); };
-  if (type.is(TypeKind::bytes))
-    conversion = [](const Value& keyed) { return Collator::value_in(keyed, TypeKind::bytes); };
+  const auto conversion = [kind = type.kind(), is_collated = !has_sort_key(type)](const Value& keyed) {
+    return is_collated ? Collator::value_in(keyed, kind) : without_sort_key(keyed);
+  };
   return std::make_shared<ConvertedAggregate>(std::move(function), type, conversion);
 }
 

@@ -13,6 +13,8 @@ AggregatePtr postgres_aggregate(std::string_view name, std::span<const Type> inp
 // `usual` is the type under the standard rules.
 Type postgres_sum_type(const Type& input, const Type& usual);
 // For a function that computes with the milliseconds of an interval.
+// See with_full_scales().
+AggregatePtr with_full_result_scale(AggregatePtr function);
 AggregatePtr with_result_collation(AggregatePtr function, const Collation& collation);
 // For a function that chooses one of the values that with_sort_key() or Collator::keyed() has made of this type.
 AggregatePtr with_keyless_result(AggregatePtr function, const Type& type);

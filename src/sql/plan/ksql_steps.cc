@@ -103,8 +103,9 @@ class KsqlStepBuilder {
   SqlResult<BoundExprs> bind_key(const Exprs& expressions, const Layout& row) const {
     BoundExprs key;
     for (const ExprPtr& expr : expressions) {
-      HW_ASSIGN(key.emplace_back(), bind_expression(*expr, scope(row)));
-      HW_TRY(check_key_type(key.back().type(), *expr));
+      HW_ASSIGN(const BoundExpr part, bind_expression(*expr, scope(row)));
+      HW_TRY(check_key_type(part.type(), *expr));
+      key.push_back(part.as_key());
     }
     return key;
   }
@@ -144,7 +145,8 @@ class KsqlStepBuilder {
   SqlResult<void> bind_join_keys(Flow& left, Flow& right, JoinStep& step) {
     const AnalyzedJoin& on = step.join;
     if (on.strategy == JoinStrategy::foreign_key) {
-      HW_ASSIGN(step.foreign_key, bind_expression(*on.left, scope(left.row)));
+      HW_ASSIGN(const BoundExpr key, bind_expression(*on.left, scope(left.row)));
+      step.foreign_key = key.as_key();
     } else if (!on.left_is_key) {
       HW_TRY(rekey(left, {on.left}));
     }

@@ -95,8 +95,14 @@ class StepBuilder {
     return bound;
   }
 
-  SqlResult<void> exchange(Flow& flow, const Exprs& key, const Exprs& columns, ExchangeStep step) {
+  // Equal numbers may have different scales.
+  enum class Scales : bool { ignored, kept };
+
+  SqlResult<void> exchange(Flow& flow, const Exprs& key, const Exprs& columns, ExchangeStep step,
+                           Scales scales = Scales::ignored) {
     HW_ASSIGN(step.key, bind_all(key, flow.row));
+    for (BoundExpr& part : step.key)
+      if (scales == Scales::ignored) part = part.as_key();
     HW_ASSIGN(step.columns, bind_all(columns, flow.row));
     step.partitions = partitions_;
     flow.row = {};
@@ -227,6 +233,7 @@ class StepBuilder {
       if (call->text == "MIN" || call->text == "MAX") {
         bound.extreme = call->text == "MIN" ? GroupCall::Extreme::minimum : GroupCall::Extreme::maximum;
       } else if (is_distinct) {
+        for (BoundExpr& argument : bound.aggregate.arguments) argument = argument.as_key();
         bound.distinct_set = distinct_sets.try_emplace(to_sql(call->args), result.size()).first->second;
       }
       result.push_back(std::move(bound));
@@ -367,7 +374,8 @@ class StepBuilder {
     Exprs columns = node.row.expressions();
     columns.pop_back();
     const IdentityStep step{next_name("identity")};
-    HW_ASSIGN(Flow flow, gather(input, columns, {}, {.topic = input.is_placed_by(columns) ? "" : step.store}));
+    HW_ASSIGN(Flow flow, build(input, columns));
+    HW_TRY(exchange(flow, columns, {}, {.topic = input.is_placed_by(columns) ? "" : step.store}, Scales::kept));
     flow.row = node.row;
     add(flow, step);
     return flow;

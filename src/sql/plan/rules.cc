@@ -19,6 +19,7 @@ Rules ksql_rules(std::string_view cause, const StateLayout& layout) {
   rules.expressions.has_text_types = layout.has_text_types;
   rules.expressions.has_millisecond_times = layout.has_millisecond_times;
   rules.expressions.has_utf16_order = layout.has_utf16_order;
+  rules.expressions.has_full_scales = layout.has_full_scales;
   rules.expressions.has_library_keys = std::make_shared<std::atomic<bool>>();
   if (!layout.has_text_types) rules.expressions.has_ordered_enum = std::make_shared<std::atomic<bool>>();
   return rules;

@@ -12,6 +12,7 @@
 #include "sql/pgwire/message.h"
 #include "sql/runtime/pull_query.h"
 #include "sql/server/errors.h"
+#include "sql/types/database_type.h"
 #include "sql/types/json_value.h"
 
 namespace highwater::sql {
@@ -144,7 +145,7 @@ void ResultWriter::append_row(const PushedRow& row) {
   if (protobuf_) {
     Row fields;
     for (std::size_t i = 0; i < columns_.size(); ++i)
-      fields.push_back(with_times_as_text(row.columns[i], columns_[i].type));
+      fields.push_back(with_times_as_text(with_full_scales(row.columns[i], columns_[i].type), columns_[i].type));
     const auto encoded = protobuf_->encode(Value::structure(std::move(fields)), bytes);
     if (!encoded) {
       error_ = invalid("A row cannot be written in Protobuf: " + encoded.error().text).error();

@@ -9,6 +9,7 @@
 #include "common/foundation/base/whole_number.h"
 #include "common/foundation/crypto/base64.h"
 #include "serde/datetime/calendar.h"
+#include "sql/types/database_type.h"
 #include "sql/types/microseconds.h"
 
 namespace highwater::sql {
@@ -63,7 +64,9 @@ std::optional<Value> convert_to_decimal(const Value& value, const Type& from, co
     number = number->with_scale(
         to.scale(), conversion == Conversion::cast ? serde::Rounding::half_up : serde::Rounding::unnecessary);
   if (!number || number->precision() > to.precision()) return std::nullopt;
-  return Value::decimal(*number);
+  const bool has_own_scale =
+      has_varying_scale(from) && value.as_decimal().scale() < from.scale() && from.scale() <= to.scale();
+  return has_own_scale ? value : Value::decimal(*number);
 }
 
 std::optional<Value> convert_to_temporal(const Value& value, const Type& from, const Type& to) {

@@ -115,9 +115,19 @@ Type varying_decimal(int whole_digits, int scale) {
 }
 
 serde::Decimal significant_digits(const Value& value, const Type& type) {
-  if (!has_varying_scale(type)) return value.as_decimal();
+  if (!has_varying_scale(type) || value.as_decimal().scale() < type.scale()) return value.as_decimal();
   const serde::Decimal number = value.as_decimal().without_trailing_zeros();
   return number.scale() >= 0 ? number : number.with_scale(0).value_or(number);
+}
+
+Value with_full_scales(Value value, const Type& type) {
+  if (value.type() == serde::Type::decimal && value.as_decimal().scale() < type.scale())
+    return value.as_decimal().with_scale(type.scale()).transform(Value::decimal).value_or(value);
+  if (value.is_null() || !type.is_nested() || !type.contains(TypeKind::decimal)) return value;
+  const std::span<Value> items = value.mutable_items();
+  for (std::size_t i = 0; i < items.size(); ++i)
+    items[i] = with_full_scales(std::move(items[i]), type.fields()[i % type.fields().size()].type);
+  return value;
 }
 
 Value canonical_value(const Value& value, const DatabaseType& type) {

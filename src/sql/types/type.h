@@ -66,7 +66,7 @@ struct DatabaseType {
     local_time,     // timestamp, in the session's zone. A TIMESTAMP that is neither is in UTC
     duration,       // interval, as a BIGINT of milliseconds
     real,           // a DOUBLE that fits a float
-    varying_scale,  // numeric: the zeros at the end only fill the DECIMAL
+    varying_scale,  // numeric. See significant_digits()
     // See is_captured_type().
     json,          // a STRING with a JSON text
     jsonb,         // the same, as PostgreSQL prints a jsonb

@@ -19,7 +19,7 @@ class Rules(AnswersTest):
         self.start(), self.start()
         self.ksql(table("ruled", 4) + "CREATE TABLE kept AS SELECT * FROM ruled; INSERT INTO ruled VALUES ('a', 5, NULL);")
         view = self.create("CREATE MATERIALIZED VIEW ratio AS SELECT SUM(CAST(v AS BIGINT)) / 2 AS half FROM ruled;")
-        self.await_answer("SELECT half FROM ratio", ["2.5"])
+        self.await_answer("SELECT half FROM ratio", ["2.5000000000000000"])
         terms = "SELECT CAST(w AS STRING) || '!', CAST(v / 3.0 AS INT) FROM kept"
         self.assert_rows(terms + ";", [["!", 1]])
         self.await_answer(terms, [None, "2"])
@@ -53,7 +53,7 @@ class Rules(AnswersTest):
                 ("SELECT NULL AS x UNION ALL SELECT INTERVAL '1 hour'", ["01:00:00", None]),
                 ("SELECT 0.1::real AS x UNION ALL SELECT 1", ["0.1", "1"]),
                 ("SELECT 0.1::real AS x UNION ALL SELECT 1::float8", ["0.10000000149011612", "1"]),
-                ("SELECT x / 2 AS x FROM (SELECT 1 AS x) a LEFT JOIN (SELECT 2.0 AS x) b USING (x)", ["0.5"]),
+                ("SELECT x / 2 AS x FROM (SELECT 1 AS x) a LEFT JOIN (SELECT 2.0 AS x) b USING (x)", ["0.50000000000000000000"]),
                 (f"SELECT x + '1 day' AS x FROM ({midnight}) a", ["2024-04-01 00:00:00+02"])):
             self.assertEqual(self.read(f"SELECT x FROM ({query}) q ORDER BY x", "Europe/Berlin")[0], [[it] for it in rows], query)
 
@@ -162,7 +162,7 @@ class Captured(AnswersTest):
             for ours, theirs in ((f"SELECT id, {terms}, {', '.join(self.SESSION_TERMS)} FROM whole ORDER BY id", None),
                                  ("SELECT SUM(cents) / 100, SUM(took), MAX(seen) FROM whole", None),
                                  ("SELECT * FROM terms ORDER BY id", f"SELECT id, {terms} FROM t ORDER BY id")):
-                expected = database.run(f"SET TIME ZONE '{zone}'; {theirs or ours.replace('whole', 't')}").replace("17.4800000000000000", "17.48")
+                expected = database.run(f"SET TIME ZONE '{zone}'; {theirs or ours.replace('whole', 't')}")
                 eventually("the first fill", lambda ours=ours: not self.read(ours)[1])
                 self.assertEqual("\n".join("|".join(it or "" for it in row) for row in self.read(ours, zone)[0]), expected, (zone, ours))
 

@@ -94,7 +94,8 @@ class TypedViews(NodeTest):
         self.registry = self.platform.start("registry")
 
     def test_they_continue_from_their_databases_and_then_from_their_changelogs(self) -> None:
-        databases = {path: path.read_text() for path in Path(self.folder).glob("state/*/*/IDENTITY")}
+        # That view is rebuilt for the microseconds of its times.
+        databases = {path: path.read_text() for path in Path(self.folder).glob("state/*/*/IDENTITY") if "TIMES" not in str(path)}
         self.assertTrue(databases)
         for turn in 3, 4:
             server = typed_views.start_server(self.platform, self.folder, self.registry)

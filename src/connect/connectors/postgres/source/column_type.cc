@@ -243,6 +243,7 @@ std::optional<ColumnType> ColumnType::find(const TypeInfo& info, const TypeOptio
   if (!type && options.knows_extensions) type = find_extension(info.name);
   if (!type) return options.includes_unknown ? std::optional(verbatim(info, Type::bytes)) : std::nullopt;
   type->is_array_ = info.is_array;
+  type->keeps_scale_ = options.keeps_scales;
   type->has_defaults_ =
       info.is_enum || is_one_of(info.name, {"bit",    "bool", "bpchar", "varchar",   "text",        "numeric", "float4",
                                             "float8", "int2", "int4",   "int8",      "json",        "jsonb",   "xml",
@@ -316,7 +317,8 @@ std::optional<Value> ColumnType::parse_number(std::string_view text) const {
     return is_text ? std::optional(Value::string(special)) : std::nullopt;
   if (form_ == Form::number_text) return Value::string(text);
   auto parsed = Decimal::parse(text);
-  if (parsed) parsed = parsed->with_scale(scale_ ? *scale_ : std::max(parsed->without_trailing_zeros().scale(), 0));
+  if (parsed && !keeps_scale_) parsed = parsed->without_trailing_zeros();
+  if (parsed) parsed = parsed->with_scale(scale_.value_or(std::max(parsed->scale(), 0)));
   if (!parsed) return std::nullopt;
   if (form_ == Form::decimal) return is_text ? Value::string(parsed->to_string()) : Value::decimal(*parsed);
   return Value::structure({Value::int32(parsed->scale()), Value::bytes(parsed->to_bytes())});

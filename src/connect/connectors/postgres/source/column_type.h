@@ -32,6 +32,7 @@ struct TypeOptions {
   int money_digits = 2;
   bool includes_unknown = false;
   bool knows_extensions = true;  // the types of pgvector and PostGIS, and isbn
+  bool keeps_scales = false;     // of a numeric without a declared one, whose last zeros Debezium removes
   std::string placeholder;
 };
 
@@ -102,8 +103,9 @@ class ColumnType {
 
   Form form_;
   Schema scalar_;
-  std::int64_t unit_;               // microseconds in a unit of a time; digits of the fraction of a zoned one
-  std::optional<int> scale_;        // of a decimal
+  std::int64_t unit_;         // microseconds in a unit of a time; digits of the fraction of a zoned one
+  std::optional<int> scale_;  // of a decimal
+  bool keeps_scale_ = false;
   std::optional<int> money_scale_;  // of the text, if it is money
   capture::BinaryMode binary_mode_ = capture::BinaryMode::bytes;
   bool is_array_ = false;

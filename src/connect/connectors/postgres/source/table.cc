@@ -32,6 +32,7 @@ std::optional<ColumnType> find_type(const ColumnInfo& info, KeyFormat format, co
   TypeOptions types = options.types;
   types.includes_unknown = types.includes_unknown || info.key_position;  // a part of a key must not be lost
   types.knows_extensions = !info.key_position || format != KeyFormat::first;
+  types.keeps_scales = options.is_copy && !info.key_position;  // a row must have one key
   auto found = ColumnType::find(info.type, types);
   if (!found && options.has_unknown_types_as_text) return ColumnType::verbatim(info.type, Type::string);
   return found;
