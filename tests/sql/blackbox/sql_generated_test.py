@@ -15,7 +15,7 @@ class Generated(GeneratedQueries):
     def test_answers_equal_those_of_postgresql(self):
         # Arrays cannot be ordered, so they would mostly add refusals. A libc locale would have to be compiled first.
         families = [it for it in FAMILIES if it not in ("array", "libc", "numeric")]
-        self.capture(Options(seed=1, queries=600, views=20, families=families, ignores=["scale"]))
+        self.capture(Options(seed=1, queries=600, views=20, families=families))
         self.run_generated()
         self.assertEqual(self.report.differences, [])
         self.assertGreater(self.report.counts["pull with rows"], 300, self.report)

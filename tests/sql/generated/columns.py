@@ -30,7 +30,7 @@ TYPES = {it.name: it for it in (
     Type("big", "integer", "bigint", ("0", "1", "2", "-5", "4294967296", "9007199254740993", "9223372036854775807", "-9223372036854775808")),
     Type("bool", "boolean", "boolean", ("true", "false"), has_extremes=False),
     Type("dec", "decimal", "numeric(12,2)", ("0", "1", "2", "0.5", "-2.5", "0.01", "9999999999.99"), has_twins=True),
-    Type("num", "numeric", "numeric", ("0", "1", "1.0", "1.000", "-2.50", "0.333333333333333333333333", "123456789012345678901234567890.5"), has_twins=True),
+    Type("num", "numeric", "numeric", ("0", "1", "1.0", "1.000", "-2.50", "0.33333333333333333333", "123456789012345678901234567890.5"), has_twins=True),
     Type("real", "float", "real", ("0", "1", "0.5", "-2.25", "1024.125", "NaN", "Infinity"), has_twins=True),
     Type("double", "float", "double precision", ("0", "-0", "1", "2", "0.5", "-2.25", "4294967296.5", "NaN", "-Infinity"), has_twins=True),
     Type("ascii", "ascii", "text", tuple(it for it in WORDS if it.isascii())),

@@ -109,7 +109,10 @@ class GeneratedQueries(PostgresTest):
         for table in TABLES:
             query = f"SELECT version FROM {table} ORDER BY version"
             expected = ask(self.theirs, query)
-            eventually(f"the changes of {table}", lambda query=query, expected=expected: ask(self.ours, query) == expected)
+            deadline = time.monotonic() + PATIENCE
+            while (answer := ask(self.ours, query)) != expected:
+                self.assertLess(time.monotonic(), deadline, f"{table} has not caught up: {answer}")
+                time.sleep(0.05)
 
     def ask_ours(self, text: str) -> Answer:
         try:
