@@ -37,7 +37,7 @@ def time_text(java: str, strftime: str) -> tuple[str, str, str]:
 
 
 def mean(column: str) -> tuple[str, str, str]:
-    return f"SUM({column}) / COUNT(*)", f"AVG({column})", f"SUM({column}) // COUNT(*)"
+    return f"CAST(SUM({column}) AS BIGINT) / COUNT(*)", f"AVG({column})", f"SUM({column}) // COUNT(*)"
 
 
 def by_price(*counted: tuple[str, str]) -> str:

@@ -23,7 +23,7 @@ highwater_module(serde/protobuf PARSER DEPS common/foundation/crypto serde/plain
   COLD_FILES builtin_files edited_json features from_model linker option_text printer resolved_tree source_text syntax)
 highwater_module(serde/registry
   DEPS common/auth/bearer common/foundation/crypto common/foundation/json common/http common/http/client serde/avro serde/json_schema
-    serde/protobuf)
+    serde/plain serde/protobuf)
 
 # A library of its own, so that programs that use only the client need no Protobuf.
 highwater_shared_library(serde exports.map)

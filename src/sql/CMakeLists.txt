@@ -15,7 +15,7 @@ highwater_module(sql/formats DEPS common/foundation/json serde/cdc serde/datetim
 highwater_module(sql/plan COLD DEPS sql/catalog sql/expression sql/functions sql/syntax sql/types)
 highwater_module(sql/execution
   DEPS client/internal common/foundation/crypto common/foundation/json serde/cdc serde/datetime sql/catalog sql/expression sql/formats
-    sql/plan sql/syntax streams/operators
+    sql/plan sql/syntax sql/types streams/operators
   LIBRARIES PkgConfig::XXHASH)
 highwater_module(sql/engine COLD DEPS common/foundation/crypto serde/cdc sql/catalog sql/execution sql/expression sql/formats sql/plan
   sql/syntax sql/types)

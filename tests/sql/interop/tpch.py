@@ -6,7 +6,6 @@ DuckDB's extension supplies the queries and the data.
 import datetime
 import decimal
 import importlib.resources
-import json
 import math
 import time
 import unittest
@@ -78,12 +77,10 @@ class Tpch(ResultsTest):
             columns = ", ".join(f"{column[0]} {column[1]}" for column in self.database.sql(f"DESCRIBE {name}").fetchall())
             self.ksql(f"CREATE SOURCE TABLE {name} (id STRING PRIMARY KEY, {columns}) "
                       f"WITH (KAFKA_TOPIC='{name}', VALUE_FORMAT='JSON', PARTITIONS={PARTITIONS});")
-        queries, selected = dict(self.database.sql("FROM tpch_queries()").fetchall()), {}
+        queries = dict(self.database.sql("FROM tpch_queries()").fetchall())
         self.assertEqual(len(queries), 22)
         for number, text in queries.items():
             self.ksql(f"CREATE MATERIALIZED VIEW q{number} AS {text}")
-            header = json.loads(self.sql.post("/query-stream", {"sql": text}).text.splitlines()[0])
-            selected[number] = ", ".join(header["columnNames"])
         for changes in ("", CHANGES):
             self.database.execute(changes)
             for name in TABLES:
@@ -92,7 +89,7 @@ class Tpch(ResultsTest):
                 with self.subTest(query=number, changed=bool(changes)):
                     expected = comparable(self.database.sql(text).fetchall())
                     self.assertNotIn(expected, ([], [["None"]]))
-                    self.check(f"SELECT {selected[number]} FROM q{number};", expected, sorted)
+                    self.check(f"SELECT * FROM q{number};", expected, sorted)
                     self.check(text, expected, list)
                     print(f"query {number}: {len(expected)} equal rows", flush=True)
 
