@@ -330,7 +330,7 @@ class SelectResolver {
         OverCall call = split_over(*node);
         const Exprs written = call.window.partition_by;
         for (ExprPtr& key : call.window.partition_by) key = equality_key(key, *result_, context_);
-        if (is_expression()) std::ranges::copy(correlated_, std::back_inserter(call.window.partition_by));
+        if (is_expression()) std::ranges::copy(correlated_keys(), std::back_inserter(call.window.partition_by));
         return is_expression() || call.window.partition_by != written ? make_over(call) : node;
       });
     }
@@ -370,9 +370,18 @@ class SelectResolver {
     return {};
   }
 
+  // An outer row meets all rows with an equal value, however that is spelled. A domain has each spelling by itself,
+  // and so do the stores of earlier layouts.
+  Exprs correlated_keys() const {
+    Exprs keys = correlated_;
+    if (keys.empty() || outer_->domain || context_.rules.layout.has_millisecond_times) return keys;
+    for (ExprPtr& key : keys) key = equality_key(key, *result_, context_);
+    return keys;
+  }
+
   // Keeps the first row of each key, in the order of the rest of ORDER BY.
   SqlResult<void> distinct_on() {
-    RowNumber first{correlated_, order_};
+    RowNumber first{correlated_keys(), order_};
     for (const ExprPtr& key : distinct_keys_)
       if (!contains_expr(correlated_, *key)) first.partition_by.push_back(equality_key(key, *result_, context_));
     std::erase_if(first.order_by, [&](const SortItem& item) { return contains_expr(distinct_keys_, *item.expr); });
@@ -386,7 +395,7 @@ class SelectResolver {
     if (*query_.limit < 1 || (*query_.limit > max_row_number && !is_pull()))
       return invalid(fmt::format("The LIMIT of a continuously updated result must be from 1 to {}.", max_row_number),
                      at);
-    return keep_ranks(make_row_number({correlated_, order_}, at), *query_.limit);
+    return keep_ranks(make_row_number({correlated_keys(), order_}, at), *query_.limit);
   }
 
   SqlResult<void> keep_ranks(const ExprPtr& row_number, std::int64_t limit) {

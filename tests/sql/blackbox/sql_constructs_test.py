@@ -22,6 +22,8 @@ EQUATING = ["SELECT min(id) AS a, count(*) AS b FROM s GROUP BY x",
             "SELECT count(DISTINCT x) AS a, (SELECT count(*) FROM (SELECT DISTINCT x FROM s) d) AS b FROM s",
             "SELECT DISTINCT ON (x) id AS a, 1 AS b FROM s ORDER BY x, id",
             "SELECT id AS a, count(*) OVER (PARTITION BY x) AS b FROM s",
+            "SELECT id AS a, (SELECT t.id FROM s t WHERE t.x = s.x ORDER BY t.id DESC LIMIT 1) AS b FROM s",
+            "SELECT s.id AS a, f.id AS b FROM s, LATERAL (SELECT t.id FROM s t WHERE t.x = s.x ORDER BY t.id LIMIT 2) f",
             "SELECT s.id AS a, t.id AS b FROM s JOIN s t ON s.x = t.x WHERE s.x IN (SELECT x FROM s WHERE id = 1)"]
 # Pull queries and views read u and p, which show the tables. A view sorts its answer by the columns a and b.
 VIEWS = [
