@@ -129,12 +129,15 @@ SqlResult<StepOutput> add_read(const PlanGraph& part, const ReadStep& read, cons
   const Plan& plan = part.plan;
   HW_ASSIGN(StepOutput output, read_rows(part, read, step));
   // A recomputed table may share a topic with any other step, and a task cannot wait for itself.
-  if (part.shared.query.recomputed.empty() &&
-      (plan.rules.layout.lacks_delay_stores || !meets_own_repartition(plan, *read.source)) &&
-      !closes_union_cycle(plan, part.index()))
-    return output;
+  const auto is_moved = [&](Strays strays) {
+    return !part.shared.query.recomputed.empty() || closes_union_cycle(plan, part.index()) ||
+           (!plan.rules.layout.lacks_delay_stores && meets_own_repartition(plan, *read.source, strays));
+  };
+  if (!is_moved(Strays::counted)) return output;
   const streams::StoreSpec rows{fmt::format("source-{}", part.index()), part.stored_format(step)};
-  const NodeId moved = part.graph.repartition(output.node, rows.name, rows.format, read.source->partitions);
+  const NodeId moved = is_moved(Strays::ignored)
+                           ? part.graph.repartition(output.node, rows.name, rows.format, read.source->partitions)
+                           : streams::repartition_strays(part.graph, output.node, rows, read.source->partitions);
   const auto is_moved_again = [&](const Step& next) {
     const auto* repartition = std::get_if<RepartitionStep>(&next.operation);
     return repartition != nullptr && repartition->of_source && !plan.omits(*repartition) &&
@@ -153,7 +156,7 @@ StepOutput add_repartition(const PlanGraph& part, const RepartitionStep& reparti
   }
   const streams::StoreSpec rows{repartition.name, part.stored_format(step)};
   const NodeId input = part.input(step).node;
-  const NodeId moved = repartition.accepts_other_partitioners
+  const NodeId moved = repartition.of_source
                            ? streams::repartition_strays(part.graph, input, rows, repartition.partitions)
                            : part.graph.repartition(input, rows.name, rows.format, repartition.partitions);
   if (repartition.merges_table()) part.graph.require_order(moved);

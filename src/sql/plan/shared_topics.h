@@ -9,17 +9,21 @@
 
 namespace highwater::sql {
 
+// The repartitions that only allow for other partitioners.
+enum class Strays : bool { ignored, counted };
+
 // Whether a plain join could meet a repartition of the source's own topic. A task cannot wait for itself, so such a
 // source needs a repartition of its own to be read in the order of time. So does one of a lookup, because a record
 // must wait for all updates of the table that have its timestamp.
-inline bool meets_own_repartition(const Plan& plan, const Source& source) {
+inline bool meets_own_repartition(const Plan& plan, const Source& source, Strays strays = Strays::counted) {
   const auto shares_topic = [&](const AliasedSource& other) { return other.source->topic == source.topic; };
   const auto repartitions = [&](const Step& step) {
     const auto* join = std::get_if<JoinStep>(&step.operation);
     const auto* repartition = std::get_if<RepartitionStep>(&step.operation);
     return join != nullptr
                ? join->join.strategy == JoinStrategy::foreign_key || join->join.strategy == JoinStrategy::stream_table
-               : repartition != nullptr && !plan.omits(*repartition);
+               : repartition != nullptr &&
+                     (strays == Strays::counted ? !plan.omits(*repartition) : !repartition->of_source);
   };
   const auto is_join = [](const Step& step) { return std::holds_alternative<JoinStep>(step.operation); };
   return std::ranges::count_if(plan.analysis.sources, shares_topic) > 1 &&

@@ -308,6 +308,13 @@ std::optional<Frontier> ProgressTracker::frontier(const kafka::Partition& input)
   if (node == nullptr || !node->is_known || end == ends_.end() || !end->second) return std::nullopt;
   Frontier found = node->frontier;
   found.end = *end->second;
+  // A mere copy of a foreign topic closes no window, like that topic: a table's updates would close a stream's.
+  const auto is_copy = [this](const auto& self, const TopicNode& topic) -> bool {
+    return std::ranges::all_of(topic.feeds, [&](const Feed& feed) {
+      return topic.is_internal && feed.input && self(self, nodes_[*feed.input]);
+    });
+  };
+  if (!node->is_repartitioned && is_copy(is_copy, *node)) found.newest = -1;
   // Producers fill partitions unevenly, so the time of another one would make this one's records late.
   if (!node->is_repartitioned && input.index < std::ssize(node->passed_by_task))
     found.newest = std::min(found.newest, node->passed_by_task[static_cast<std::size_t>(input.index)]);

@@ -72,8 +72,9 @@ void TaskOutput::note_timestamp(std::size_t topic, std::int64_t timestamp) {
 Result<void> TaskOutput::send(std::size_t topic, kafka::Record& record, NullableBytes partition_key) {
   const TopicSpec& spec = task_->plan().graph.topics[topic];
   if (spec.keeps_partitions && !time_.mixes) {
-    if (partition_key) record.partition = partition_of(topic, *partition_key);
-    time_.mixes = record.partition != task_->options().partition;
+    const std::int32_t own = task_->options().partition;
+    record.partition = partition_key ? partition_of(topic, *partition_key) : own % topics_.topics[topic].partitions;
+    time_.mixes = record.partition != own;
   }
   if (spec.ordered_writer) {
     headers_.assign(record.headers.begin(), record.headers.end());

@@ -9,6 +9,9 @@ from tests.sql.support.results import MINUTE, ResultsTest, table
 from tests.sql.support.server import EARLIEST, eventually, stream
 
 KEYS = [f"k{n}" for n in range(20)]
+BEHIND, AHEAD = (next(key for key in KEYS if murmur2(key.encode()) % 2 == index) for index in range(2))
+WITHIN = "WITHIN 1 MINUTE GRACE PERIOD 1 MINUTE ON l.k = r.k"
+FINAL = "WINDOW TUMBLING (SIZE 1 MINUTE, GRACE PERIOD 1 MINUTE)"
 
 
 class Placement(ResultsTest):
@@ -78,6 +81,45 @@ class Placement(ResultsTest):
         self.load("direct", 1, 4, zlib.crc32)
         self.load("direct", 2, 4, murmur2)
         self.await_warning(query, "'direct' differently")
+
+    def test_a_partition_that_is_ahead_makes_no_record_of_a_join_late_while_no_key_moves(self):
+        self.start()
+        self.ksql(stream("asks") + stream("bids") + table("kinds") + table("newer") + stream("asks").replace("STREAM asks", "STREAM asks_too"))
+        for topic in "kinds", "newer":
+            self.write(topic, 0, (BEHIND, {"v": 1}, 0))
+            self.write(topic, 1, (AHEAD, {"v": 1}, 0))
+        neighbour = next(key for key in KEYS if key != BEHIND and murmur2(key.encode()) % 2 == 0)
+        self.write("newer", 0, (neighbour, {"v": 1}, 60 * MINUTE))
+        self.ksql("INSERT INTO asks (ROWTIME, v) VALUES (1, 0);")  # without a key
+        self.write("asks", 0, (BEHIND, {"v": 1}, 1))
+        self.write("asks", 1, (AHEAD, {"v": 1}, 1), (AHEAD, {"v": 0}, 60 * MINUTE))
+        self.write("bids", 1, (AHEAD, {"v": 0}, 60 * MINUTE))
+
+        pairs = "CREATE STREAM {} AS SELECT l.k AS k, r.v AS n FROM {} WHERE l.v = 1;"
+        count = "CREATE TABLE {} AS SELECT l.k AS k, COUNT(*) AS n FROM {} " + FINAL + " GROUP BY l.k EMIT FINAL;"
+        self.create("CREATE STREAM looked_up AS SELECT l.k AS k, l.v AS v FROM asks l JOIN kinds r ON l.k = r.k;", EARLIEST)
+        cases = [(pairs, "left_join", f"asks l LEFT JOIN bids r {WITHIN}", None, 7),
+                 (count, "of_lookup", "asks l JOIN kinds r ON l.k = r.k", 1, 2),
+                 (count, "of_newer_table", "asks l JOIN newer r ON l.k = r.k", 1, 2),
+                 (count, "of_one_topic", f"asks l JOIN asks_too r {WITHIN}", 1, 4),
+                 (count, "of_result", "looked_up l", 1, 2)]
+        queries = {name: self.create(text.format(name, source), EARLIEST) for text, name, source, _, _ in cases}
+
+        def first_result(name, key):
+            return self.result(f"SELECT n FROM {name} WHERE k = '{key}' EMIT CHANGES LIMIT 1;", EARLIEST)[0][0]
+        for _, name, _, ahead, _ in cases:
+            self.assertEqual(first_result(name, AHEAD), ahead, name)
+        # This later query computes its key, so it shows when the time of one partition can have reached the other.
+        self.create("CREATE STREAM shared_time AS SELECT r.k AS id, l.k AS k, r.v AS n FROM asks l"
+                    " LEFT JOIN bids r WITHIN 1 MINUTE GRACE PERIOD 1 MINUTE ON LCASE(l.k) = r.k;", EARLIEST)
+        self.assertIsNone(first_result("shared_time", BEHIND))
+
+        self.write("bids", 0, (BEHIND, {"v": 7}, 2), (BEHIND, {"v": 0}, 60 * MINUTE))
+        self.write("asks", 0, (BEHIND, {"v": 2}, 3), (BEHIND, {"v": 0}, 60 * MINUTE))
+        for _, name, _, _, behind in cases:
+            with self.subTest(name):
+                self.assertEqual(first_result(name, BEHIND), behind)
+                self.assertEqual(self.explain(queries[name])["lateRecords"], 0)
 
     def test_a_union_goes_on_without_a_deleted_topic_and_reads_it_when_it_returns(self):
         self.start({"metadata.max.age.ms": 200, "ksql.query.retry.backoff.initial.ms": 200})
