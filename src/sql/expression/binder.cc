@@ -53,6 +53,25 @@ NodePtr full_scales_node(const NodePtr& node) {
                     [type = node->type()](EvalFrame&, const Value& value) { return with_full_scales(value, type); });
 }
 
+// Gives the numbers among which it chooses their common type, but leaves each its scale.
+void keep_chosen_scales(const Expr& expr, Nodes& operands, const ExpressionRules& rules) {
+  if (!rules.is_postgres || rules.has_full_scales) return;
+  const OperandIndexes group = operand_groups(expr, operands.size()).chosen;
+  Nodes chosen;
+  for (const std::size_t index : group) {
+    const Type& type = operands[index]->type();
+    if (type.kind() > TypeKind::decimal || is_duration(type) || is_calendar_interval(type)) return;
+    chosen.push_back(operands[index]);
+  }
+  const Type common = coerce_list(chosen).value_or(Type());
+  if (!common.is(TypeKind::decimal)) return;
+  for (const std::size_t index : group)
+    operands[index] =
+        map_values(operands[index], common, [own = operands[index]->type()](EvalFrame&, const Value& number) {
+          return Value::decimal(significant_digits(number, own));
+        });
+}
+
 bool is_constant_node(const NodePtr& node) { return node->constant() != nullptr; }
 
 std::vector<Argument> describe_arguments(const Expr& call, const Nodes& nodes) {
@@ -301,6 +320,8 @@ class Binder {
     if (NodePtr node = bind_interval_choice(call.text, operands)) return fold(node, operands);
     HW_ASSIGN(const NodePtr choice, bind_collated_choice(call, operands, rules_));
     if (choice) return fold(choice, operands);
+    if (NodePtr node = bind_case_mapping(call, operands, rules_)) return node;
+    if (call.text == "COALESCE") keep_chosen_scales(call, operands, rules_);
     if (rules_.is_standard && (call.text == "CONCAT" || call.text == "CONCAT_WS")) convert_concatenated(operands, call);
     if (call.text == "DATE_PART" && operands.size() == 2 &&
         !(rules_.is_postgres && is_interval_type(operands[1]->type())))
@@ -462,6 +483,7 @@ class Binder {
         (expr.kind == ExprKind::comparison || expr.kind == ExprKind::between || expr.kind == ExprKind::arithmetic))
       adapt_literals(expr, operands);
     HW_TRY(adapt_collated_operands(expr, operands, rules_));
+    if (expr.kind != ExprKind::make_array) keep_chosen_scales(expr, operands, rules_);
     HW_ASSIGN(const NodePtr node, build(expr, operands));
     if (expr.kind == ExprKind::lambda_variable) return node;
     return with_captured_result(inheriting(fold(node, operands), inherited), adapted);

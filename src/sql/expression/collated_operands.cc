@@ -141,6 +141,23 @@ SqlResult<void> adapt_collated_operands(const Expr& expr, Nodes& operands, const
   return {};
 }
 
+NodePtr bind_case_mapping(const Expr& call, const Nodes& operands, const ExpressionRules& rules) {
+  const bool is_upper = call.text == "UPPER" || call.text == "UCASE",
+             is_lower = call.text == "LOWER" || call.text == "LCASE";
+  if (!is_upper && !is_lower && call.text != "INITCAP") return nullptr;
+  if (!rules.is_postgres || rules.has_utf16_order || operands.size() != 1 || !is_text(operands[0]->type()))
+    return nullptr;
+  const Collator::Mapping mapping =
+      case_mapping(prevailing(operands[0]->type().collation(), {rules.collation}).name, is_upper   ? WantedCase::upper
+                                                                                        : is_lower ? WantedCase::lower
+                                                                                                   : WantedCase::title);
+  if (!mapping) return nullptr;
+  if (rules.has_library_keys) *rules.has_library_keys = true;
+  return map_values(operands[0], TypeKind::string, [mapping](EvalFrame& frame, const Value& text) {
+    return frame.charge(Value::string(mapping(text.as_string())));
+  });
+}
+
 SqlResult<NodePtr> bind_collated_choice(const Expr& call, const Nodes& operands, const ExpressionRules& rules) {
   const bool is_nullif = call.text == "NULLIF" && operands.size() == 2;
   if (!is_nullif && call.text != "GREATEST" && call.text != "LEAST") return nullptr;

@@ -21,6 +21,8 @@ SqlResult<NodePtr> collation_keyed_node(const NodePtr& node, const ExpressionRul
 
 // For an operator, after all other conversions of its operands.
 SqlResult<void> adapt_collated_operands(const Expr& expr, Nodes& operands, const ExpressionRules& rules);
+// UPPER, LOWER or INITCAP under a collation of ICU. Otherwise null.
+NodePtr bind_case_mapping(const Expr& call, const Nodes& operands, const ExpressionRules& rules);
 // GREATEST, LEAST or NULLIF. Null for other calls, and if no collation applies.
 SqlResult<NodePtr> bind_collated_choice(const Expr& call, const Nodes& operands, const ExpressionRules& rules);
 

@@ -36,6 +36,16 @@ bool compares_bytes(std::string_view name) {
          name.starts_with("C.") || name.ends_with("_nopad_bin") || name.ends_with("_0900_bin");
 }
 
+std::u16string utf16_of(std::string_view text) {
+  std::u16string units(text.size(), 0);
+  std::int32_t count = 0;
+  UErrorCode ignored = U_ZERO_ERROR;
+  const auto bytes = static_cast<std::int32_t>(text.size());
+  u_strFromUTF8WithSub(units.data(), bytes, &count, text.data(), bytes, replacement_character, nullptr, &ignored);
+  units.resize(static_cast<std::size_t>(count));
+  return units;
+}
+
 // The strength may be UCOL_DEFAULT.
 Result<Collator::Mapping> icu_weights(const std::string& locale, UColAttributeValue strength) {
   UErrorCode status = U_ZERO_ERROR;
@@ -43,11 +53,8 @@ Result<Collator::Mapping> icu_weights(const std::string& locale, UColAttributeVa
   if (strength != UCOL_DEFAULT) ucol_setAttribute(collator.get(), UCOL_STRENGTH, strength, &status);
   if (status > U_ZERO_ERROR) return failure(fmt::format("ICU reports {}", u_errorName(status)));
   return [collator](std::string_view text) {
-    std::u16string units(text.size(), 0);
-    std::int32_t count = 0;
-    UErrorCode ignored = U_ZERO_ERROR;
-    const auto bytes = static_cast<std::int32_t>(text.size());
-    u_strFromUTF8WithSub(units.data(), bytes, &count, text.data(), bytes, replacement_character, nullptr, &ignored);
+    const std::u16string units = utf16_of(text);
+    const auto count = static_cast<std::int32_t>(units.size());
     std::string key((2 * text.size()) + 16, 0);
     for (std::size_t room = 0; key.size() > room;) {
       room = key.size();
@@ -164,6 +171,27 @@ bool ignores_spelling(std::string_view collation) {
 
 std::string collation_library_versions() {
   return fmt::format("ICU {}, glibc {}", U_ICU_VERSION_MAJOR_NUM, gnu_get_libc_version());
+}
+
+Collator::Mapping case_mapping(std::string_view collation, WantedCase wanted) {
+  if (!collation.contains(icu_suffix) || !Collator::open(collation)) return {};
+  return [wanted, locale = std::string(collation.substr(0, collation.rfind(icu_suffix)))](std::string_view text) {
+    constexpr std::size_t max_growth = 3;  // of a letter in UTF-16, and of a unit in UTF-8
+    const std::u16string units = utf16_of(text);
+    std::u16string mapped(max_growth * units.size(), 0);
+    const auto size = static_cast<std::int32_t>(units.size()), room = static_cast<std::int32_t>(mapped.size());
+    UErrorCode status = U_ZERO_ERROR;
+    const auto map = wanted == WantedCase::upper ? u_strToUpper : u_strToLower;
+    const std::int32_t count =
+        wanted == WantedCase::title
+            ? u_strToTitle(mapped.data(), room, units.data(), size, nullptr, locale.c_str(), &status)
+            : map(mapped.data(), room, units.data(), size, locale.c_str(), &status);
+    std::string result(max_growth * static_cast<std::size_t>(count), 0);
+    std::int32_t bytes = 0;
+    u_strToUTF8(result.data(), static_cast<std::int32_t>(result.size()), &bytes, mapped.data(), count, &status);
+    result.resize(static_cast<std::size_t>(bytes));
+    return result;
+  };
 }
 
 Result<Collator> Collator::open(std::string_view name) {

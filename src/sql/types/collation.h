@@ -3,6 +3,7 @@
 // MySQL's usual ones, such as `utf8mb4_general_ci`.
 #pragma once
 
+#include <cstdint>
 #include <functional>
 #include <string>
 #include <string_view>
@@ -22,6 +23,10 @@ Collation prevailing(const Collation& left, const Collation& right);
 bool ignores_spelling(std::string_view collation);
 // Keys of other versions may differ.
 std::string collation_library_versions();
+
+enum class WantedCase : std::uint8_t { lower, upper, title };
+// Empty unless the collation is one of ICU's, whose cases depend on the language and may change the length.
+std::function<std::string(std::string_view)> case_mapping(std::string_view collation, WantedCase wanted);
 
 // Immutable, and usable by several threads at once.
 class Collator {

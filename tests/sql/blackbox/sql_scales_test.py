@@ -10,6 +10,8 @@ from tests.sql.support.server import eventually
 
 QUERIES = [
     "SELECT id, fee, fee || ' EUR' AS a, fee * 1.10 - id AS b, fee / 3 AS c, -fee AS d, (fee::text || '0')::numeric AS e FROM t",
+    "SELECT id, COALESCE(fee, 0.0) || '' AS a, CASE WHEN id > 2 THEN 0 ELSE fee::numeric(9, 2) END || '' AS b, COALESCE(fee::numeric(9, 2), 0) AS c FROM t",
+    "SELECT MIN(id) AS id FROM t GROUP BY CASE WHEN id = 2 THEN 7 ELSE fee::numeric(9, 2) END",
     "SELECT fee FROM t", "SELECT SUM(fee) AS a, AVG(fee) AS b, AVG(id) AS c, COUNT(DISTINCT fee) AS d FROM t",
     "SELECT MIN(id) AS a, COUNT(*) AS n FROM t GROUP BY fee", "SELECT a.id, b.id AS other FROM t a JOIN t b ON a.fee = b.fee * 1.0",
     "SELECT id, fee, COUNT(*) OVER (PARTITION BY fee) AS n FROM t", "SELECT id, fee FROM (SELECT id, fee, RANK() OVER (ORDER BY id) AS r FROM t) s WHERE r < 4",
