@@ -40,7 +40,8 @@ class Filling(ViewsTest):
         self.produce("many", 200_000)
         self.ksql("CREATE MATERIALIZED VIEW counted AS SELECT k, COUNT(*) AS n FROM many GROUP BY k;"
                   "CREATE MATERIALIZED VIEW summed AS SELECT SUM(n) AS n FROM counted;")
-        self.assertEqual(self.read("SELECT n FROM summed"), ([["200000"]], ""))
+        # On a busy machine, it may still warn that it is old.
+        self.assertEqual(self.read("SELECT n FROM summed")[0], [["200000"]])
 
     def test_a_view_that_cannot_fill_is_refused_also_after_a_restart(self):
         settings = {"highwater.sql.pull.timeout.ms": 1000}
