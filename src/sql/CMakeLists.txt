@@ -5,7 +5,7 @@ highwater_compile_together(sql_queries sql/catalog sql/engine sql/execution sql/
 highwater_compile_together(sql_service sql/runtime sql/server sql/shell sql/testing)
 
 highwater_module(sql/syntax COLD)
-highwater_module(sql/types DEPS common/foundation/crypto common/foundation/json serde/data serde/datetime sql/syntax)
+highwater_module(sql/types DEPS common/foundation/crypto common/foundation/json serde/data serde/datetime sql/syntax LIBRARIES PkgConfig::ICU)
 highwater_module(sql/functions
   DEPS common/foundation/crypto common/foundation/json common/foundation/regex common/http serde/datetime serde/plain sql/types
   LIBRARIES PkgConfig::XXHASH)
@@ -15,7 +15,7 @@ highwater_module(sql/formats DEPS common/foundation/json serde/cdc serde/datetim
 highwater_module(sql/plan COLD DEPS sql/catalog sql/expression sql/functions sql/syntax sql/types)
 highwater_module(sql/execution
   DEPS client/internal common/foundation/crypto common/foundation/json serde/cdc serde/datetime sql/catalog sql/expression sql/formats
-    sql/plan sql/syntax streams/operators
+    sql/plan sql/syntax sql/types streams/operators
   LIBRARIES PkgConfig::XXHASH)
 highwater_module(sql/engine COLD DEPS common/foundation/crypto serde/cdc sql/catalog sql/execution sql/expression sql/formats sql/plan
   sql/syntax sql/types)

@@ -15,6 +15,7 @@
 #include "serde/plain/field_index.h"
 #include "sql/formats/model.h"
 #include "sql/formats/written_record_reader.h"
+#include "sql/types/collation.h"
 #include "sql/types/database_type.h"
 #include "sql/types/microseconds.h"
 
@@ -86,6 +87,14 @@ serde::Result<Value> convert_captured(const Value& value, const serde::Schema& w
   return convert_captured(Value::decimal(*number), {}, target);
 }
 
+// Gives a numeric the scale that the event has.
+void restore_scale(const cdc::Member& member, Value& value) {
+  if (value.type() != serde::Type::decimal || !cdc::is_variable_decimal(member.schema)) return;
+  const std::optional<serde::Decimal> written = cdc::variable_decimal(member.value);
+  if (written && written->scale() >= 0 && written->scale() < value.as_decimal().scale())
+    value = Value::decimal(*written);
+}
+
 bool would_be_rounded(const cdc::Member& member, const serde::Schema& target) {
   if (target.type() == serde::Type::decimal && cdc::is_variable_decimal(member.schema))
     return !cdc::variable_decimal(member.value).value_or(serde::Decimal()).with_scale(target.scale());
@@ -110,12 +119,29 @@ std::optional<std::size_t> captured_member(const serde::TypedValue& row, std::st
   return found;
 }
 
+constexpr std::string_view collation_prefix = "collate:";
+
+// The entry without a field is the database's.
+Collation stated_collation(std::span<const cdc::ColumnType> stated, std::string_view column) {
+  Collation collation;
+  for (const auto& [field, type] : stated) {
+    if (!type.starts_with(collation_prefix)) continue;
+    const std::string name = type.substr(collation_prefix.size());
+    if (field == column) return {name, Collation::Origin::column};
+    if (field.empty() || serde::equal_ignoring_case(field, column))
+      collation =
+          prevailing(collation, {name, field.empty() ? Collation::Origin::database : Collation::Origin::column});
+  }
+  return collation;
+}
+
 // As captured_member().
 DatabaseType stated_type(std::span<const cdc::ColumnType> stated, std::string_view column) {
   auto found = std::ranges::find(stated, column, &cdc::ColumnType::field);
   if (found == stated.end())
     found = std::ranges::find_if(stated, [&](const auto& it) { return serde::equal_ignoring_case(it.field, column); });
-  return found == stated.end() ? DatabaseType() : parse_database_type(found->type);
+  return found == stated.end() || found->type.starts_with(collation_prefix) ? DatabaseType()
+                                                                            : parse_database_type(found->type);
 }
 
 std::string stated_enum_name(std::span<const cdc::ColumnType> stated, std::string_view column) {
@@ -174,6 +200,9 @@ Columns with_database_types(Columns columns, const serde::TypedValue& row, std::
     if (is_mysql && column.type.is(TypeKind::string)) type = {DatabaseType::Kind::mysql_text};
     column.type = column.type.with_database_type(type);
   }
+  for (Column& column : columns)
+    if (const Collation collation = stated_collation(stated, column.name); !collation.name.empty())
+      column.type = column.type.with_collation(collation);
   return columns;
 }
 
@@ -300,10 +329,14 @@ class ChangeEventCodec final : public RowCodec, public streams::HeaderCodec {
       serde::Result<Value> value = std::ranges::count(omitted, *index) > 0 ? Value::bytes(unavailable_mark)
                                    : is_precise                            ? convert_precise(member, types_[i])
                                                                            : convert_member(member, fields[i].schema);
+      if (value && has_varying_scale(types_[i]) && part_ == RecordPart::value &&
+          would_be_rounded(member, fields[i].schema))
+        value = serde::record_error(fmt::format("the number has more than {} places", variable_scale));
       if (!value)
         problem_ = fmt::format("column {}: {}{}", fields[i].name, value.error().text,
                                part_ == RecordPart::key ? "" : misfit_remedy);
       row[i] = std::move(value).value_or(Value());
+      if (unwraps_ && part_ == RecordPart::value && has_varying_scale(types_[i])) restore_scale(member, row[i]);
       if (unwraps_) remove_padding(i, row[i]);
     }
     return row;

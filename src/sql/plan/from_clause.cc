@@ -10,6 +10,7 @@
 #include "sql/plan/json_spellings.h"
 #include "sql/plan/ksql_rules.h"
 #include "sql/plan/subquery_order.h"
+#include "sql/syntax/set_operations.h"
 #include "sql/types/database_type.h"
 
 namespace highwater::sql {
@@ -77,6 +78,7 @@ bool writes_stream(const RelationContext& context) {
 SqlResult<void> FromClause::add_inputs() {
   if (context_.rules.expressions.is_postgres) HW_TRY(check_joins_after_comma(query_));
   HW_TRY(add_input(query_.from));
+  complete_set_operation(query_, inputs_[0].star);
   for (Join& join : query_.joins) HW_TRY(add_input(join.right));
   for (std::size_t i = 1; i < inputs_.size(); ++i) HW_TRY(merge_columns(i));
   for (const Merged& merged : merged_) names_.add_outer(*make_column("", merged.name), merged.value);
@@ -157,7 +159,9 @@ SqlResult<FromClause::Input> FromClause::read_source(const Relation& relation) c
     node->keys[0].columns.resize(source->columns_of(RecordPart::key).size());
     node->window.reset();
   }
-  if (context_.rules.keeps_record_keys && !source->has_own_star())
+  const bool has_own_order =
+      source->has_own_star() || (source->shown && source->has_envelope && is_postgres_pull(context_));
+  if (context_.rules.keeps_record_keys && !has_own_order)
     return Input{relation.alias, node, ksql_star(*source, query_, context_.use)};
   for (const Column& column : source->star_columns()) input.star.push_back(column.name);
   // Without a view's generated key, the reader of its changes could not tell which row each one replaces.

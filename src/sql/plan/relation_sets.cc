@@ -221,7 +221,9 @@ SqlResult<BoundQuery> unite(const std::vector<BoundQuery>& written, const Relati
   if (!context.rules.expressions.has_text_types) {
     const Layout first = std::exchange(node.row, {});
     for (std::size_t i = 0; i < names.size(); ++i)
-      node.row.add(names[i], is_captured_type(types[i]) || is_captured_type(first.type(i)) ? types[i] : first.type(i));
+      node.row.add(names[i], is_captured_type(types[i]) || is_captured_type(first.type(i))
+                                 ? types[i]
+                                 : first.type(i).with_collation(types[i].collation()));
   }
   // A stream keeps the key that all branches have in the same columns.
   for (const RowKey& key : node.inputs[0]->keys) {

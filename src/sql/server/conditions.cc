@@ -3,6 +3,7 @@
 #include <fmt/core.h>
 
 #include <algorithm>
+#include <iterator>
 #include <tuple>
 #include <utility>
 
@@ -42,19 +43,23 @@ ColumnNames input_columns(const Plan& plan, const Source& source, const ColumnNa
   Query clauses = plan.analysis.query;
   const auto explodes = [](const Step& step) { return std::holds_alternative<ExplodeStep>(step.operation); };
   if (!wanted || has_subquery(clauses) || clauses.is_distinct || !clauses.joins.empty() || !clauses.order_by.empty() ||
-      plan.analysis.columns.empty() || std::ranges::any_of(plan.steps, explodes))
+      std::ranges::any_of(plan.steps, explodes))
     return read;
-  clauses.select.clear();
-  std::vector<ExprPtr> used = own_expressions(clauses);
-  used.insert(used.end(), plan.analysis.aggregates.begin(), plan.analysis.aggregates.end());
-  std::size_t found = 0;
-  for (const ResultColumn& column : plan.analysis.columns) {
-    found += wanted->count(column.name);
-    if (column.key_index || wanted->contains(column.name)) used.push_back(column.expr);
+  std::set<std::string> names, unexplained = *wanted;
+  std::vector<ExprPtr> used;
+  for (const SelectItem& item : std::exchange(clauses.select, {})) {
+    if (item.kind == SelectItem::Kind::all_columns) {
+      std::ranges::set_intersection(read, *wanted, std::inserter(names, names.end()));
+      std::erase_if(unexplained, [&](const std::string& name) { return read.contains(name); });
+      continue;
+    }
+    const std::string& name = item.alias.empty() && item.expr->kind == ExprKind::column ? item.expr->text : item.alias;
+    if (name.empty() || wanted->contains(name)) used.push_back(item.expr);
+    unexplained.erase(name);
   }
-  std::set<std::string> names;
+  std::ranges::move(own_expressions(clauses), std::back_inserter(used));
   for (const ExprPtr& column : columns_in(used)) names.insert(column->text);
-  return found == wanted->size() && std::ranges::includes(read, names) ? names : read;
+  return unexplained.empty() && std::ranges::includes(read, names) ? names : read;
 }
 
 std::string fault_predicate(const Fault& fault, const Source* input) {
@@ -192,9 +197,10 @@ void AnswerCheck::add_faults(const PersistentQuery& query, const Faults& faults,
       found.push_back({Finding::Kind::wrong, fmt::format("An upstream query {}.", fault_predicate(fault, nullptr))});
       continue;
     }
+    const std::string_view cause(fault.text.data(), fault.text.find_last_not_of('.') + 1);
     const bool has_cause = !fault.text.empty() && session_.rights().to_read(*query.plan).has_value();
     found.push_back({Finding::Kind::wrong, fmt::format("Query {} {}{}{}{}. {}", query.id, fault_predicate(fault, input),
-                                                       fault.place, has_cause ? ": " : "", has_cause ? fault.text : "",
+                                                       fault.place, has_cause ? ": " : "", has_cause ? cause : "",
                                                        fault_remedy(fault, input, *skipping))});
   }
 }
@@ -209,8 +215,7 @@ AnswerCheck::ColumnNames AnswerCheck::columns_used(const Source& source, const P
     if (!wanted || read.topic != result.topic) return;
     const ColumnNames more = read.name == result.name ? columns_used(read, next, depth + 1) : std::nullopt;
     if (!more) return wanted.reset();
-    for (const std::string& name : *more)
-      if (result.find(name) != nullptr) wanted->insert(name);
+    wanted->insert(more->begin(), more->end());
   };
   if (store_ids_.contains(reader->id)) add(result, nullptr);
   for (const SourcePtr& read : topics_) add(*read, nullptr);
@@ -226,7 +231,11 @@ void AnswerCheck::add_gaps(const Source& table, const PersistentQuery* reader, c
   if (table.kind != SourceKind::table || table.derived) return;
   const std::vector<ConnectorGap> gaps = session_.backend.captures.gaps_of(table.topic);
   if (gaps.empty()) return;
-  const ColumnNames columns = table.has_envelope ? columns_used(table, reader, 0) : std::nullopt;
+  ColumnNames columns = table.has_envelope ? columns_used(table, reader, 0) : std::nullopt;
+  if (table.has_envelope && !columns) {
+    columns.emplace();
+    for (const Column& column : table.columns) columns->insert(column.name);
+  }
   // A query has no row from an earlier topic with this name.
   cdc::Replacement start{{reader != nullptr ? property_or(reader->topic_ids, table.topic, "") : "", {}}, INT64_MAX};
   if (faults != nullptr && faults->replacements.contains(table.topic)) start = faults->replacements.at(table.topic);

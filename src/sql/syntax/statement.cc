@@ -117,6 +117,8 @@ std::string implicit_name(const ExprPtr& expr) {
     return is_case(*expr) ? "CASE" : catalog_name_of(*expr->type);
   }
   if (expr->kind == ExprKind::cast || expr->kind == ExprKind::subscript) return implicit_name(expr->args[0]);
+  if (expr->kind == ExprKind::call && expr->text == collate_function && !expr->args.empty())
+    return implicit_name(expr->args[0]);
   if (expr->kind == ExprKind::make_array) return "ARRAY";
   if (expr->kind == ExprKind::aggregate_call) return implicit_name(split_aggregate(expr).call);
   if (is_over(*expr)) return implicit_name(split_over(*expr).call);
@@ -130,6 +132,7 @@ std::string implicit_name(const ExprPtr& expr) {
   }
   const bool has_name = expr->kind == ExprKind::column || expr->kind == ExprKind::field ||
                         (expr->kind == ExprKind::call && expr->names.empty());
+  if (expr->kind == ExprKind::call && expr->text.starts_with("JSON_GET")) return "?COLUMN?";  // an operator
   // A parameter has the same name with every value.
   return has_name && expr->text != "TO_BYTES" && expr->text != "FILTER" ? expr->text : "?COLUMN?";
 }

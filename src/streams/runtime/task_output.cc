@@ -71,6 +71,11 @@ void TaskOutput::note_timestamp(std::size_t topic, std::int64_t timestamp) {
 
 Result<void> TaskOutput::send(std::size_t topic, kafka::Record& record, NullableBytes partition_key) {
   const TopicSpec& spec = task_->plan().graph.topics[topic];
+  if (spec.keeps_partitions && !time_.mixes) {
+    const std::int32_t own = task_->options().partition;
+    record.partition = partition_key ? partition_of(topic, *partition_key) : own % topics_.topics[topic].partitions;
+    time_.mixes = record.partition != own;
+  }
   if (spec.ordered_writer) {
     headers_.assign(record.headers.begin(), record.headers.end());
     headers_.push_back({time_header, WriterTime{task_->options().partition, task_->record_time()}.encode(buffer_)});
