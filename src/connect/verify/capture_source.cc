@@ -155,6 +155,8 @@ TaskResult<std::string> CaptureSource::obstacle(const SourceTable& table) {
   if (!position->empty()) return fmt::format("{} has committed {}", source, *position);
   HW_ASSIGN(const bool is_seen, is_visible(offset));
   if (!is_seen) return source + " has sent a transaction that is not yet visible in the database";
+  HW_ASSIGN(const bool is_known, knows_definition(table, offset, offsets));
+  if (!is_known) return fmt::format("{} has yet to notice that {} was altered", source, table.full_name());
   const auto queue = capture::SnapshotQueue::from_offset(offset);
   if (std::ranges::count(queue.requests, table.full_name(), &capture::SnapshotRequest::table) == 0) return "";
   if (queue.is_paused) return fatal(fmt::format("the incremental snapshot of {} is paused", table.full_name()));

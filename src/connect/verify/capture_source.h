@@ -33,6 +33,11 @@ class CaptureSource : public Source {
   virtual std::optional<std::string> position_behind_mark(const Json& offset) const = 0;
   // Whether queries see what was streamed. A commit that waits for a standby is in the log before they do.
   virtual TaskResult<bool> is_visible(const Json& offset) = 0;
+  // Whether the source has noticed the table's changes that its log lacks. `offset` is one of `offsets`.
+  virtual TaskResult<bool> knows_definition(const SourceTable& /*table*/, const Json& /*offset*/,
+                                            std::span<const SourceOffset> /*offsets*/) {
+    return true;
+  }
 
   Connector& connector_;
 

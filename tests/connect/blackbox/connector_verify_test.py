@@ -186,6 +186,23 @@ class Verify(VerifyTest):
                 self.postgres.run("SELECT pg_cancel_backend(pid) FROM pg_stat_activity WHERE wait_event = 'SyncRep'")
         self.assertEqual(self.verify("waiting-copy", process=process), {"public.waiting -> waiting_copy": ("equal",)})
 
+    def test_a_renamed_column_that_the_source_has_yet_to_notice_is_no_difference(self):
+        self.postgres.run("CREATE TABLE books (id int PRIMARY KEY, name text); INSERT INTO books VALUES (1, 'a')")
+        self.lab.create("books", self.postgres.source("books", "public.books"))  # it checks the catalog every 10 s
+        self.lab.create("books-copy", self.postgres.change_event_sink("books_copy") | {"topics": "books.public.books"})
+        self.lab.wait("the copy", lambda: self.postgres.rows("SELECT id FROM books_copy"))
+        self.postgres.run("ALTER TABLE books RENAME name TO title; INSERT INTO books VALUES (2, 'b')")
+        self.lab.wait("the new row", lambda: self.postgres.rows("SELECT id FROM books_copy WHERE id = 2"))
+        process = self.command("books-copy")
+        self.addCleanup(process.kill)
+
+        def has_ended():
+            self.postgres.run("UPDATE books SET title = 'b' WHERE id = 2")  # so that the source passes each mark at once
+            return process.poll() is not None
+
+        self.lab.wait("the verification", has_ended)
+        self.assertEqual(list(self.verify("books-copy", process=process).values()), [("equal",)])
+
     def test_nothing_is_left_out_in_silence(self):
         # Without ext on the search path, > compares these keys as text, while ORDER BY ignores their case.
         self.postgres.run("""CREATE SCHEMA ext; CREATE EXTENSION citext SCHEMA ext; CREATE TABLE hidden_a (k ext.citext PRIMARY KEY); CREATE TABLE hidden_b (k int PRIMARY KEY);

@@ -62,20 +62,45 @@ bool is_captured(const std::string& name, const Options& options) {
 
 std::uint32_t id_in(const Json& number) { return whole_number<std::uint32_t>(number.text()).value_or(0); }
 
+Json partition_of(const Options& options, std::size_t part) {
+  return Json::object({{"tables_of", options.prefix}, {"part", part}});
+}
+
+// Returns the parts of the stored list of tables, each an array.
+std::vector<Json> stored_parts(const Json& offset, const TableWatch::OffsetOf& offset_of, const Options& options) {
+  const auto tables_in = [](const Json& part) { return Json::parse(part["table_ids"].text()).value_or(Json()); };
+  std::vector<Json> parts{tables_in(offset)};
+  for (std::size_t part = 0; part < id_in(offset["table_parts"]) && (part == 0 || !parts.back().is_null()); ++part)
+    parts.push_back(tables_in(offset_of(partition_of(options, part))));
+  return parts;
+}
+
+ColumnState columns_in(const Json& item) {
+  return {item.at(2).as_int().value_or(0), item.at(4).as_int().value_or(0), item.at(5).text(), item.at(6).text(),
+          item.at(8).is_string() ? item.at(8).text() : unknown_keys};
+}
+
 }  // namespace
 
 // -- The offset --
 
-Json TableWatch::partition_of(std::size_t part) const {
-  return Json::object({{"tables_of", options_.prefix}, {"part", part}});
+bool TableWatch::has_seen(const Json& offset, const OffsetOf& offset_of, const Options& options,
+                          const CapturedTable& table, ColumnState columns) {
+  const std::string name = full_name(table.relation);
+  for (const Json& part : stored_parts(offset, offset_of, options))
+    for (const Json& item : part.items()) {
+      if (item.at(0).text() != name) continue;
+      ColumnState stored = columns_in(item);
+      return id_in(item.at(1)) == table.relation.id && item.at(3).as_bool().value_or(true) &&
+             std::ranges::equal(item.at(7).items(), table.partitions, {}, id_in) &&
+             advance_columns(stored, std::move(columns)) <= ColumnChange::definition;
+    }
+  return false;
 }
 
 void TableWatch::load(const Json& offset) {
-  std::vector<std::string> parts{offset["table_ids"].text()};
-  for (std::size_t part = 0; part < id_in(offset["table_parts"]) && (part == 0 || !parts.back().empty()); ++part)
-    parts.push_back(context_.offset(partition_of(part))["table_ids"].text());
-  for (const std::string& part : parts) {
-    const Json stored = Json::parse(part).value_or(Json());
+  const auto offset_of = [this](const Json& partition) { return context_.offset(partition); };
+  for (const Json& stored : stored_parts(offset, offset_of, options_)) {
     for (const Json& item : stored.items()) {
       ids_.insert(id_in(item.at(1)));
       if (!is_captured(item.at(0).text(), options_)) continue;
@@ -83,8 +108,7 @@ void TableWatch::load(const Json& offset) {
       known.id = id_in(item.at(1));
       known.is_published = item.at(3).as_bool().value_or(true);
       known.has_events = item.at(9).as_bool().value_or(known.is_published);
-      known.columns = {item.at(2).as_int().value_or(0), item.at(4).as_int().value_or(0), item.at(5).text(),
-                       item.at(6).text(), item.at(8).is_string() ? item.at(8).text() : unknown_keys};
+      known.columns = columns_in(item);
       const bool is_same_publication = offset["publication"].text() == options_.publication;
       known.versions = {item.at(10).as_int().value_or(0), id_in(item.at(11)),
                         is_same_publication ? id_in(item.at(12)) : 0, is_same_publication ? id_in(item.at(13)) : 0};
@@ -144,7 +168,7 @@ void TableWatch::add_to(Json& offset, std::vector<SourceOffset>& others) {
   offset.add("table_parts", stored_.size());
   if (std::exchange(is_stored_, true)) return;
   for (std::size_t part = 0; part < stored_.size(); ++part)
-    others.push_back({partition_of(part), Json::object({{"table_ids", stored_[part]}})});
+    others.push_back({partition_of(options_, part), Json::object({{"table_ids", stored_[part]}})});
 }
 
 // -- Starting --

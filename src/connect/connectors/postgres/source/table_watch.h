@@ -5,6 +5,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <optional>
 #include <set>
@@ -26,6 +27,12 @@ class TableWatch {
   // The references outlive it.
   TableWatch(capture::SnapshotMachine& incremental, const Options& options, capture::Gaps& gaps, SourceContext& context)
       : incremental_(incremental), options_(options), gaps_(gaps), context_(context) {}
+
+  using OffsetOf = std::function<Json(const Json& partition)>;
+  // Whether the check that wrote the offset saw the published table as it is now. Otherwise the next check may find
+  // rows that have no events.
+  static bool has_seen(const Json& offset, const OffsetOf& offset_of, const Options& options,
+                       const CapturedTable& table, ColumnState columns);
 
   // Takes the tables of an offset.
   void load(const Json& offset);
@@ -110,7 +117,6 @@ class TableWatch {
   TaskResult<> append_truncate(postgres::Connection& connection, const CapturedTable& table, Lsn lsn,
                                std::vector<Record>& records);
   void show(Check& check);
-  Json partition_of(std::size_t part) const;
   void remember();
 
   capture::SnapshotMachine& incremental_;
