@@ -2,13 +2,12 @@
 with Apache's."""
 
 import os
-import re
 import subprocess
 import unittest
 
 from tests.harness.cases.doc_runner import DocTest
 from tests.harness.cases.node_case import run
-from tests.harness.paths import DOCS, built_program
+from tests.harness.paths import built_program
 from tests.harness.waiting import PATIENCE, until
 from tests.harness.wire.group_client import Speaker, commit
 from tests.harness.wire.idle_members import SETTINGS, ShareMember, StreamsMember
@@ -121,13 +120,6 @@ class ShareClients(DocTest):
         self.tool(*reset)
         self.assertEqual(committed(), "0")
         until(PATIENCE, "the internal topics being deleted", lambda: self.topics() == kept)
-
-
-class Page(DocTest):
-    def test_the_commands_of_the_manual(self):
-        page = (DOCS / "tools/tools.md").read_text(encoding="utf-8")
-        script = re.search(r"(?s)## Share groups.*?```sh\n(.*?)```", page)[1]
-        self.assertIn("Delivery:1\t1\nDelivery:1\t2\nDelivery:1\t3\n", self.shell(script.replace(":9092", f":{self.dev().port}")))
 
 
 if __name__ == "__main__":

@@ -11,9 +11,10 @@ from tests.harness.paths import BINARY, DOCS
 from tests.harness.services import Platform
 
 DATAGEN = {"connector.class": "io.confluent.kafka.connect.datagen.DatagenConnector", "max.interval": 0} | PLAIN
-PAGE = (DOCS / "connect/connectors.md").read_text(encoding="utf-8")
-SECTION = PAGE.split("\n## Datagen\n")[1].split("\n## ")[0]
-EXAMPLE, SCHEMA = re.findall(r"(?s)```(?:json|avro)\n(.*?)```", SECTION)
+SECTION = (DOCS / "connect/connectors.md").read_text(encoding="utf-8").split("\n## Datagen\n")[1]
+TYPES = (DOCS / "formats/connector-types.md").read_text(encoding="utf-8")
+EXAMPLE = re.findall(r"(?s)```json\n(.*?)```", SECTION)[0]
+(SCHEMA,) = re.findall(r"(?s)```avro\n(.*?)```", TYPES)
 COUNTER = {"type": "long", "arg.properties": {"iteration": {"start": 0}}}
 NESTED = json.dumps({"type": "record", "name": "r", "fields": [
     {"name": "id", "type": COUNTER}, {"name": "noise", "type": "string"},
@@ -93,7 +94,7 @@ class Datagen(unittest.TestCase):
 
     def test_the_manual_lists_the_quickstarts(self):
         known = self.lab.errors(DATAGEN | {"kafka.topic": "t", "quickstart": "?"})["quickstart"].split("one of: ")[1].split(", ")
-        table = SECTION.split("| quickstarts |")[1].split("\n\n")[0]
+        table = TYPES.split("| quickstarts |")[1].split("\n\n")[0]
         self.assertEqual(sorted(re.findall(r"`(\w+)`", table)), sorted(known))
 
 
