@@ -59,7 +59,8 @@ if [ -z "${DIST:-}" ]; then
 fi
 base=''
 if [ -z "${DEBIAN:-}" ]; then
-  read -ra packages < <(grep -oP -- '--no-install-recommends \K[^\\&]*' "$source/packaging/Dockerfile" | tail -n 1)
+  # The first stage, which compiles, has another base and does not run.
+  read -ra packages < <(grep -oP -- '--no-install-recommends \K[^\\&]*' "$source/packaging/Dockerfile" | tail -n +2 | paste -sd ' ')
   base=$("$here/base_image.sh" "${packages[@]}")
 fi
 bash -c "${BEFORE:-}"
