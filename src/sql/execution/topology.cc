@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "sql/execution/fault_ledger.h"
+#include "sql/execution/key_order.h"
 #include "sql/execution/pass_through.h"
 #include "sql/execution/source_reader.h"
 #include "sql/execution/step_builder.h"
@@ -16,6 +17,7 @@
 #include "sql/plan/change_events.h"
 #include "sql/plan/final_group.h"
 #include "sql/plan/row_order.h"
+#include "streams/operators/query.h"
 #include "streams/operators/topics.h"
 
 namespace highwater::sql {
@@ -149,7 +151,11 @@ Topology finish_topology(SharedGraph& shared, QueryUse use) {
           .delays = std::move(shared.delays)};
 }
 
-TableView table_view(const Plan& plan, const Source& target, const StoredRows& store) {
+// Also gives the store its order.
+TableView table_view(const Plan& plan, const Source& target, const StoredRows& store, streams::Graph& graph) {
+  const auto order = std::make_shared<const KeyOrder>(target);
+  const auto append = [order](const void* key, std::string& out) { order->append(static_cast<const Row*>(key), out); };
+  streams::order_keys(graph, store.name, {order->name(), append});
   Columns stored = target.columns;
   std::erase_if(stored, [](const Column& column) { return column.role == ColumnRole::key; });
   std::vector<streams::Mapper> mappers = store.mappers;
@@ -161,7 +167,7 @@ TableView table_view(const Plan& plan, const Source& target, const StoredRows& s
     return event.value;
   };
   const Partitioning& by = plan.steps.back().partitioning;
-  return {store.name, by.is_reproducible() && !plan.is_relational, by.source != nullptr, read};
+  return {store.name, order, by.is_reproducible() && !plan.is_relational, by.source != nullptr, read};
 }
 
 Row tombstone(const std::vector<ResultColumn>& columns, const Event& event) {
@@ -192,8 +198,9 @@ SqlResult<Topology> persistent_topology(const Plan& plan, const Source& target, 
     streams::keep_notes(shared.graph, context.faults);
   }
   Topology topology = finish_topology(shared, QueryUse::persistent);
-  if (table) topology.table = table_view(plan, target, table->store);
-  if (table && table->source_store) topology.derived_table = table_view(plan, target, *table->source_store);
+  if (table) topology.table = table_view(plan, target, table->store, topology.graph);
+  if (table && table->source_store)
+    topology.derived_table = table_view(plan, target, *table->source_store, topology.graph);
   return topology;
 }
 

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <functional>
+#include <memory>
 #include <optional>
 #include <span>
 #include <string>
@@ -15,9 +16,12 @@
 
 namespace highwater::sql {
 
+class KeyOrder;
+
 // How a pull query reads the table that a persistent query maintains.
 struct TableView {
-  std::string store;  // its keys are Rows of the key columns, in no useful order
+  std::string store;  // its keys are Rows of the key columns
+  std::shared_ptr<const KeyOrder> order;
   // If false, Application::locate() does not find a key's partition: look the key up in each one.
   bool locates_keys = true;
   // The source's producers placed the keys, perhaps with another partitioner than the one of locate().

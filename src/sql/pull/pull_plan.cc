@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <cmath>
+#include <functional>
 #include <set>
 
 #include "sql/plan/layout.h"
@@ -105,6 +106,8 @@ class KeyFinder {
     return found;
   }
 
+  Value value_of(std::size_t index, const Expr& value) const { return pattern(index, value)[index]; }
+  std::size_t width() const { return keys_.size(); }
   bool is_one_string() const { return keys_.size() == 1 && keys_[0].type.is(TypeKind::string); }
 
  private:
@@ -115,7 +118,7 @@ class KeyFinder {
 
   void narrow(const Expr& term, std::size_t index, Bounds& bounds) const {
     const auto limit = [&](const Expr& written, bool is_upper) {
-      const Value value = pattern(index, written)[index];
+      const Value value = value_of(index, written);
       std::optional<std::int64_t>& bound = is_upper ? bounds.high : bounds.low;
       if (value.is_null()) return;
       // The conversion may have rounded or wrapped a number.
@@ -267,17 +270,19 @@ SqlResult<void> check_pull_clauses(const Query& query, const Catalog& catalog) {
   return refuse("the aggregate " + calls[0]->text, calls[0]->position);
 }
 
-SqlResult<PullPlan> plan_pull_query(const Query& query, const Catalog& catalog, ScanPolicy policy) {
+SqlResult<PullPlan> plan_pull_query(const Query& query, const Catalog& catalog, ScanPolicy policy,
+                                    const std::optional<ScanPage>& page) {
   HW_TRY(check_pull_clauses(query, catalog));
   const Properties properties;
   HW_ASSIGN(const BoundQuery bound, bind_query(query, catalog, properties, QueryUse::pull));
   const Analysis& analysis = bound.analysis;
   return plan_scan(analysis.sources[0], analysis.columns, analysis.query.where,
-                   {catalog, properties, QueryUse::pull, nullptr, bound.rules}, policy, query.from.position);
+                   {catalog, properties, QueryUse::pull, nullptr, bound.rules}, policy, query.from.position, page);
 }
 
 SqlResult<PullPlan> plan_scan(const AliasedSource& from, const std::vector<ResultColumn>& columns, const ExprPtr& where,
-                              const RelationContext& context, ScanPolicy policy, Position position) {
+                              const RelationContext& context, ScanPolicy policy, Position position,
+                              const std::optional<ScanPage>& page) {
   HW_TRY(check_stored_columns(columns, where));
   PullPlan plan{.table = from.source};
   Layout layout;
@@ -286,17 +291,25 @@ SqlResult<PullPlan> plan_scan(const AliasedSource& from, const std::vector<Resul
   plan.fails_on_error = context.rules.expressions.is_standard;
   HW_TRY(bind_columns(columns, scope, plan));
   bool is_range = false;
+  scope.rules = scope.rules.standard();  // so that a query has the rows that COUNT(*) counts
+  const KeyFinder finder(plan.table->columns_of(RecordPart::key), scope.rules);
+  bool names_keys = false;
   if (where) {
-    scope.rules = scope.rules.standard();  // so that a query has the rows that COUNT(*) counts
     HW_ASSIGN(plan.where, bind_predicate(*where, scope, "WHERE"));
     if (plan.table->is_system) return plan;
-    const KeyFinder finder(plan.table->columns_of(RecordPart::key), scope.rules);
     HW_ASSIGN(const KeyPatterns patterns, finder.patterns(*where));
     plan.keys = complete_keys(patterns);
+    names_keys = plan.keys.has_value();
     if (!plan.keys && policy.allows_table_scan) plan.keys = complete_keys(finder.with_ranges(patterns, where));
     is_range = !plan.table->window && finder.is_one_string() && finder.count_ranges(*where) == 1;
     narrow_windows(*where, scope.rules, plan);
   }
+  plan.has_few_keys = plan.keys.has_value();
+  if (!names_keys)
+    plan.ranges = find_key_ranges(*plan.table, where, page, scope, std::bind_front(&KeyFinder::value_of, &finder));
+  // A range in one of several columns may have many more rows than the listed keys.
+  if (plan.ranges && (plan.ranges->limit || finder.width() == 1)) plan.keys.reset();
+  if (plan.keys) plan.ranges.reset();
   if (plan.keys || plan.table->is_system || policy.allows_table_scan || (is_range && policy.allows_range_scan))
     return plan;
   return invalid(

@@ -9,6 +9,7 @@
 
 #include "sql/formats/row.h"
 #include "sql/plan/relation.h"
+#include "sql/pull/key_ranges.h"
 
 namespace highwater::sql {
 
@@ -20,8 +21,10 @@ struct PullPlan {
   BoundExpr where;  // may be empty
   // These only narrow the search: `where` still applies to every row.
   std::optional<std::vector<Row>> keys;  // distinct; nothing means a scan
+  std::optional<KeyRanges> ranges;       // of a scan
   std::int64_t earliest_start = 0;
   std::int64_t latest_start = std::numeric_limits<std::int64_t>::max();
+  bool has_few_keys = false;       // the condition allows no more than could be listed
   bool fails_on_error = false;     // otherwise an expression that fails is NULL, as in ksqlDB
   std::optional<Query> of_stream;  // if `table` is a stream: the pull query that gives these rows
 };
@@ -34,9 +37,11 @@ struct ScanPolicy {
 // Refuses a SELECT that does more than filter, project, sort and page one input. The error is worded for a stream,
 // since on tables such a query is planned by plan_pull_tree().
 SqlResult<void> check_pull_clauses(const Query& query, const Catalog& catalog);
-SqlResult<PullPlan> plan_pull_query(const Query& query, const Catalog& catalog, ScanPolicy policy = {});
+SqlResult<PullPlan> plan_pull_query(const Query& query, const Catalog& catalog, ScanPolicy policy = {},
+                                    const std::optional<ScanPage>& page = {});
 // The expressions are resolved, and `where` may be null. `position` is for errors.
 SqlResult<PullPlan> plan_scan(const AliasedSource& from, const std::vector<ResultColumn>& columns, const ExprPtr& where,
-                              const RelationContext& context, ScanPolicy policy, Position position);
+                              const RelationContext& context, ScanPolicy policy, Position position,
+                              const std::optional<ScanPage>& page);
 
 }  // namespace highwater::sql

@@ -58,10 +58,15 @@ class PullTreeBuilder {
     bool is_small = false;  // the statement limits the number of rows
   };
 
-  // The rows of the result have at least the entries that `wanted` reads.
-  SqlResult<Flow> build(const RelationNode& node, const Exprs& wanted) {
+  static Exprs entries_of(const RelationNode& node, const Exprs& wanted) {
     Exprs used;
     for (const std::size_t index : node.row.used_by(wanted)) used.push_back(node.row.expr(index));
+    return used;
+  }
+
+  // The rows of the result have at least the entries that `wanted` reads.
+  SqlResult<Flow> build(const RelationNode& node, const Exprs& wanted) {
+    const Exprs used = entries_of(node, wanted);
     return std::visit([&](const auto& operation) { return build(operation, node, used); }, node.operation);
   }
 
@@ -110,10 +115,11 @@ class PullTreeBuilder {
     return refuse("a clause that applies only to streams");
   }
 
-  SqlResult<Flow> scan(const RelationNode& node, const Exprs& conditions, Exprs used) {
+  SqlResult<Flow> scan(const RelationNode& node, const Exprs& conditions, Exprs used,
+                       const std::optional<ScanPage>& page = {}) {
     if (const auto* filter = std::get_if<RelationNode::Filter>(&node.operation))
-      return scan(*node.inputs[0], followed_by({filter->condition}, conditions), std::move(used));
-    return repetitions_ > 0 ? held_scan(node, conditions, used) : read_once(node, conditions, std::move(used));
+      return scan(*node.inputs[0], followed_by({filter->condition}, conditions), std::move(used), page);
+    return repetitions_ > 0 ? held_scan(node, conditions, used) : read_once(node, conditions, std::move(used), page);
   }
 
   // In a part that runs many times, a table is read once, and an equality with the enclosing row finds its rows.
@@ -123,7 +129,7 @@ class PullTreeBuilder {
       (has_outer_value(term) ? varying : fixed).push_back(term);
     for (const std::size_t index : node.row.used_by(followed_by(used, varying))) wanted.push_back(node.row.expr(index));
     const std::size_t id = SIZE_MAX - 1 - scans_.size();  // apart from those of shared_
-    HW_ASSIGN(Flow flow, read_once(node, fixed, wanted));
+    HW_ASSIGN(Flow flow, read_once(node, fixed, wanted, {}));
     if (const auto [column, value] = find_lookup(varying, flow.row); column) {
       HW_TRY(put_first(flow, {column}, wanted));
       flow.rows =
@@ -154,22 +160,24 @@ class PullTreeBuilder {
     return {};
   }
 
-  SqlResult<Flow> read_once(const RelationNode& node, const Exprs& conditions, Exprs used) {
+  SqlResult<Flow> read_once(const RelationNode& node, const Exprs& conditions, Exprs used,
+                            const std::optional<ScanPage>& page) {
     // Between servers, an empty row has another meaning.
     if (used.empty()) used.push_back(make_expr({.kind = ExprKind::boolean_literal, .text = "true"}));
     std::vector<ResultColumn> columns;
     for (const ExprPtr& column : used) columns.push_back({column->text, column});
     const AliasedSource& from = std::get<RelationNode::Read>(node.operation).from;
-    HW_ASSIGN(PullPlan plan, plan_scan(from, columns, conjunction(conditions), context_, policy_, position_));
+    HW_ASSIGN(PullPlan plan, plan_scan(from, columns, conjunction(conditions), context_, policy_, position_, page));
     if (from.source->kind == SourceKind::stream) {
       plan.keys.reset();
+      plan.has_few_keys = false;
       plan.of_stream = Query{.from = {from.source->name, from.alias, position_},
                              .where = conjunction(conditions),
                              .session_zone = context_.rules.session_zone};
       for (const ExprPtr& column : used)
         plan.of_stream->select.push_back({.expr = column, .alias = fmt::format("${}", plan.of_stream->select.size())});
     }
-    Flow flow{.is_small = plan.keys.has_value()};
+    Flow flow{.is_small = plan.has_few_keys};
     flow.rows = [index = scans_.size()](PullState& state, const RowVisitor& visit) { state.read(index, visit); };
     for (std::size_t i = 0; i < used.size(); ++i) flow.row.add(used[i], plan.columns[i].type);
     scans_.push_back(std::move(plan));
@@ -233,9 +241,13 @@ class PullTreeBuilder {
   }
 
   SqlResult<Flow> build(const RelationNode::Sort& sort, const RelationNode& node, const Exprs& used) {
-    HW_ASSIGN(Flow flow, build(*node.inputs[0], followed_by(used, sorted_by(sort.order))));
+    const RelationNode& input = *node.inputs[0];
+    const Exprs wanted = followed_by(used, sorted_by(sort.order));
+    const std::optional<std::int64_t> end = page_end(sort.limit, sort.offset);
+    HW_ASSIGN(Flow flow, end && is_scan(input) ? scan(input, {}, entries_of(input, wanted), ScanPage{sort.order, *end})
+                                               : build(input, wanted));
     HW_ASSIGN(std::vector<SortKey> keys, make_sortable(flow, sort.order, used));
-    if (!keys.empty()) flow.rows = sort_rows(std::move(flow.rows), std::move(keys), page_end(sort.limit, sort.offset));
+    if (!keys.empty()) flow.rows = sort_rows(std::move(flow.rows), std::move(keys), end);
     flow.rows = page_rows(std::move(flow.rows), sort.limit, sort.offset);
     flow.is_small = flow.is_small || sort.limit;
     return flow;

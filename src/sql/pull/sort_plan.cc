@@ -33,6 +33,7 @@ SqlResult<SortPlan> plan_sort(const Query& query, const Catalog& catalog) {
   const Scope scope =
       RelationContext{catalog, properties, QueryUse::pull, nullptr, bound.rules}.scope(bound.input->row);
   const auto* sort = std::get_if<RelationNode::Sort>(&bound.input->operation);
+  if (sort != nullptr && query.limit) plan.page = ScanPage{sort->order, *query.limit};
   for (const SortItem& item : query.order_by) {
     ExprPtr value = item.expr;
     if (sort != nullptr) {

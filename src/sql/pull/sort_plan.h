@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "sql/catalog/catalog.h"
+#include "sql/pull/key_ranges.h"
 #include "sql/pull/sorted_rows.h"
 
 namespace highwater::sql {
@@ -14,6 +15,7 @@ struct SortPlan {
   Query query;            // with the further columns, and without ORDER BY
   std::size_t width = 0;  // of the result, whose columns come first
   std::vector<SortKey> keys;
+  std::optional<ScanPage> page = {};
 };
 
 // As in standard SQL, a number is the position of a result column, and a name alone is first looked for among them.

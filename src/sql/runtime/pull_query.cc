@@ -14,6 +14,7 @@
 #include "sql/plan/final_group.h"
 #include "sql/runtime/cluster.h"
 #include "sql/runtime/query_properties.h"
+#include "streams/state/store.h"
 
 namespace highwater::sql {
 namespace {
@@ -100,7 +101,13 @@ class PullRun {
           running_->application.query(view_.store, range, [this](const auto& event) { return visit(event); }));
     };
     const std::uint64_t before = rows_;
-    SqlResult<void> result = plan_.keys ? SqlResult<void>() : read();
+    SqlResult<void> result;
+    // For a moment after a change of the table's types, the query that runs may have another order.
+    if (plan_.ranges && plan_.ranges->order == view_.order->name()) {
+      result = read_ranges(range, *plan_.ranges);
+    } else if (!plan_.keys) {
+      result = read();
+    }
     for (const auto& [expected, keys] : keys_) {
       if (!is_searched(partition, expected)) continue;
       for (const Row& key : keys) {
@@ -117,6 +124,28 @@ class PullRun {
   bool is_over() const { return !continues_ || final_error_; }
 
  private:
+  SqlResult<void> read_ranges(streams::Query query, const KeyRanges& wanted) {
+    const auto read = [&](const streams::Cursor& cursor, const std::optional<RangeLimit>& limit) {
+      query.from = &cursor;
+      RangeCounter counter(*view_.order, limit);
+      return checked(running_->application.query(view_.store, query, [&](const streams::Event& event) {
+        const std::uint64_t before = rows_;
+        if ((limit && !counter.needs(row_at(event.key))) || !visit(event)) return false;
+        if (limit && rows_ > before) counter.count(row_at(event.key));
+        return true;
+      }));
+    };
+    HW_TRY(read({.from = std::string(unplaced_keys)}, std::nullopt));
+    for (const KeyRange& range : wanted.ranges) {
+      if (!continues_ || !count_visit()) break;
+      streams::Cursor cursor{.from = range.from, .to = range.to, .descends = wanted.limit && wanted.limit->descends};
+      if (wanted.limit && std::cmp_less(wanted.limit->rows, cursor.page_entries))
+        cursor.page_entries = static_cast<std::size_t>(wanted.limit->rows) + 1;
+      HW_TRY(read(cursor, wanted.limit));
+    }
+    return {};
+  }
+
   bool is_searched(std::int32_t partition, std::int32_t expected) const {
     return expected == any_partition || (partition == expected) == (search_ == Search::expected_partition);
   }

@@ -323,7 +323,8 @@ class QueryRequest {
   }
 
   SqlResult<void> pull() {
-    HW_ASSIGN(const PullPlan plan, plan_pull_query(planned_query(), catalog(), scan_policy()));
+    HW_ASSIGN(const PullPlan plan,
+              plan_pull_query(planned_query(), catalog(), scan_policy(), sort_ ? sort_->page : std::nullopt));
     HW_ASSIGN(const PersistentQuery* source, maintainer_of(*plan.table));
     if (only_describes()) return describe(result_columns(plan.columns));
     const Page forwarded{sort_ ? std::nullopt : query_.limit};

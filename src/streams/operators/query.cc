@@ -1,23 +1,27 @@
 #include "streams/operators/query.h"
 
+#include "streams/operators/plan.h"
+
 namespace highwater::streams {
 
-QueryReader::QueryReader(const Format& format, const Query& query)
-    : format_(format), query_(query), keys_(*format.key, error_), values_(*format.value, error_) {
-  const NullableBytes from = keys_.encode(query.key != nullptr ? query.key : query.from);
-  range_.from = from.value_or("");
-  if (query.key == nullptr) {
+QueryReader::QueryReader(const StoreDefinition& store, const Query& query)
+    : format_(store.format), query_(query), keys_(*format_.key, error_), values_(*format_.value, error_) {
+  if (query.key != nullptr) {
+    const NullableBytes key = keys_.encode(query.key);
+    range_.key = key.value_or("");
+    range_.is_done = !key;
+    if (format_.window != KeyWindow::none) range_.from_slot.time = query.earliest_start;
+    if (format_.window == KeyWindow::time) range_.to_slot.time = query.latest_start;
+  } else if (!store.order) {
+    range_.from = keys_.encode(query.from).value_or("");
     range_.to = keys_.encode(query.to);
-    return;
+  } else if (query.from != nullptr) {
+    range_ = *static_cast<const Cursor*>(query.from);
   }
-  range_.to = range_.from;
-  range_.is_done = !from;
-  if (format.window != KeyWindow::none) range_.from_slot.time = query.earliest_start;
-  if (format.window == KeyWindow::time) range_.to_slot.time = query.latest_start;
 }
 
 Result<bool> QueryReader::read(const NextPage& next_page, const Visitor& visit) {
-  for (Cursor cursor = range_; !cursor.is_done && !error_;) {
+  for (Cursor cursor = range_; !cursor.is_done && !error_; cursor.grow_pages()) {
     const Result<std::vector<StoredEntry>> page = next_page(cursor);
     if (!page) return std::unexpected(page.error());
     for (const StoredEntry& entry : *page) {
@@ -37,8 +41,13 @@ Result<bool> QueryReader::read(const NextPage& next_page, const Visitor& visit) 
   return true;
 }
 
+void order_keys(Graph& graph, std::string_view store, const KeyOrder& order) {
+  for (StoreDefinition& definition : const_cast<GraphBody&>(graph.body()).stores)
+    if (definition.name == store) definition.order = order;
+}
+
 Result<void> query_store(Store& store, const Query& query, const Visitor& visit) {
-  QueryReader reader(store.definition().format, query);
+  QueryReader reader(store.definition(), query);
   const Result<bool> read = reader.read([&](Cursor& cursor) { return store.next_page(cursor); }, visit);
   if (!read) return std::unexpected(read.error());
   return {};

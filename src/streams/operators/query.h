@@ -14,10 +14,10 @@ class QueryReader {
  public:
   using NextPage = std::function<Result<std::vector<StoredEntry>>(Cursor&)>;
 
-  QueryReader(const Format& format, const Query& query);
+  QueryReader(const StoreDefinition& store, const Query& query);
 
   // The serialized key of a query for one key.
-  NullableBytes key() const { return query_.key == nullptr ? NullableBytes() : range_.from; }
+  NullableBytes key() const { return range_.key; }
   // Reads one partition. Returns false if the visitor has stopped.
   Result<bool> read(const NextPage& next_page, const Visitor& visit);
 
@@ -29,6 +29,9 @@ class QueryReader {
   Serializer values_;
   Cursor range_;
 };
+
+// Gives a store an order. In its queries, `from` is then null or points to the Cursor to read, and `to` is unused.
+void order_keys(Graph& graph, std::string_view store, const KeyOrder& order);
 
 // On the thread that owns the store.
 Result<void> query_store(Store& store, const Query& query, const Visitor& visit);

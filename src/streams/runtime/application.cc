@@ -59,7 +59,8 @@ class ApplicationBody {
                                              Cursor& cursor) const {
     if (const auto shared = instance.find_task(task_of(store, partition))) {
       const std::lock_guard lock(shared->mutex);
-      if (shared->task && (query.allows_stale || shared->role == TaskStatus::Role::active)) {
+      if (shared->task && (query.allows_stale || shared->role == TaskStatus::Role::active) &&
+          !shared->task->store(store).is_converting()) {
         const bool was_open = shared->has_open_storage();
         std::vector<StoredEntry> page = shared->task->store(store).next_page(cursor);
         // Reads can open databases faster than their owners close them. One that was closed has nothing to flush.
@@ -194,7 +195,7 @@ void Application::set_writers(Writers writers) { body_->instance.set_writers(std
 Result<void> Application::query(std::string_view store, const Query& query, const Visitor& visit) const {
   const Result<std::size_t> index = body_->instance.plan.queryable_store(store);
   if (!index) return std::unexpected(index.error());
-  QueryReader reader(body_->instance.plan.graph.stores[*index].format, query);
+  QueryReader reader(body_->instance.plan.graph.stores[*index], query);
   const auto partitions = body_->partitions_for(*index, query, reader.key());
   if (!partitions) return std::unexpected(partitions.error());
   for (const std::int32_t partition : *partitions) {

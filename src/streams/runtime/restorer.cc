@@ -6,6 +6,9 @@
 namespace highwater::streams {
 namespace {
 
+// This bounds the memory of a conversion, and the time in which its worker does nothing else.
+constexpr std::size_t converted_bytes_per_poll = 4 << 20;
+
 std::unexpected<Error> discard_state(SharedTask& task, const std::string& topic) {
   const std::lock_guard lock(task.mutex);
   task.storage->invalidate();
@@ -88,8 +91,21 @@ Result<void> Restorer::release(const SharedTask& task) {
   return consumer_ ? consumer_->pause(partitions) : Result<void>();
 }
 
+Result<bool> Restorer::convert_some() {
+  for (const auto& [partition, changelog] : changelogs_) {
+    if (!changelog.store->is_converting()) continue;
+    const std::lock_guard lock(changelog.task->mutex);
+    changelog.store->convert(converted_bytes_per_poll);
+    HW_TRY(changelog.task->checkpoint());
+    return true;
+  }
+  return false;
+}
+
 Result<bool> Restorer::poll() {
   if (changelogs_.empty()) return false;
+  HW_ASSIGN(const bool has_converted, convert_some());
+  if (has_converted) return true;
   if (!consumer_) HW_TRY(open_consumer());
   HW_ASSIGN(const kafka::Records records, consumer_->poll(Milliseconds(0)));
   for_each_run(records, [this](const kafka::Partition& partition, std::span<const kafka::Received> run) {
@@ -115,7 +131,8 @@ std::int64_t Restorer::lag(const SharedTask& task) const {
   if (changelogs_.empty()) return total;
   for (const kafka::Partition& partition : partitions_of(task))
     if (const auto found = changelogs_.find(partition); found != changelogs_.end())
-      total += std::max<std::int64_t>(found->second.end - found->second.store->offset(), 0);
+      total += std::max<std::int64_t>(found->second.end - found->second.store->offset(),
+                                      found->second.store->is_converting() ? 1 : 0);
   return total;
 }
 

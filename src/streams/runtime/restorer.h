@@ -40,7 +40,7 @@ class Restorer {
   // Replaces the set of tasks, and lists the ends of their changelogs.
   Result<void> follow(std::span<SharedTask* const> tasks);
   Result<void> release(const SharedTask& task);
-  // Does not wait. Returns whether there were records.
+  // Does not wait. Returns whether there were records, or saved entries to convert.
   Result<bool> poll();
   std::int64_t lag(const SharedTask& task) const;
   std::optional<Error> trouble() const { return consumer_ ? consumer_->trouble() : std::nullopt; }
@@ -56,6 +56,7 @@ class Restorer {
   kafka::Partitions partitions_of(const SharedTask& task) const;
   kafka::Partitions all_partitions() const;
   Result<void> list_ends();
+  Result<bool> convert_some();
   Result<void> open_consumer();
   Result<void> on_topic_event(const kafka::TopicEvent& event);
 

@@ -150,6 +150,20 @@ class RocksStorage final : public DiskStorage {
     return check(entry.status());
   }
 
+  Result<void> scan_back(std::string_view from, std::string_view to, const Visit& visit) override {
+    if (!exists_) return {};
+    HW_TRY(open_database());
+    was_read_ = true;
+    const rocksdb::Slice bound(from);
+    rocksdb::ReadOptions options;
+    options.total_order_seek = true;
+    options.iterate_lower_bound = &bound;
+    const std::unique_ptr<rocksdb::Iterator> entry(database_->NewIterator(options));
+    entry->SeekForPrev(to);
+    while (entry->Valid() && visit(entry->key().ToStringView(), entry->value().ToStringView())) entry->Prev();
+    return check(entry->status());
+  }
+
   void stage(std::string_view key, NullableBytes value) override {
     if (staged_.ok()) staged_ = value ? batch_.Put(key, *value) : batch_.Delete(key);
   }

@@ -3,6 +3,11 @@
 #include <algorithm>
 
 namespace highwater::streams {
+namespace {
+
+constexpr std::size_t long_key = 255;
+
+}  // namespace
 
 void append_slot(std::string& out, Slot slot) {
   append_int64(out, slot.time ^ min_time);
@@ -24,13 +29,32 @@ void append_escaped(std::string& out, std::string_view key) {
 }
 
 std::string unescape(std::string_view escaped) {
-  std::string key;
+  std::string key(escaped.size(), '\0');
+  char* next = key.data();
   for (std::size_t i = 0; i + 1 < escaped.size(); ++i) {
     const char byte = escaped[i];
     if (byte == '\0' && escaped[++i] == '\0') break;
-    key += byte;
+    *next++ = byte;
   }
+  key.resize(static_cast<std::size_t>(next - key.data()));
   return key;
+}
+
+void append_trailing_key(std::string& out, std::string_view key) {
+  out += key;
+  if (key.size() >= long_key) append_int64(out, std::ssize(key));
+  out += static_cast<char>(std::min(key.size(), long_key));
+}
+
+std::string_view trailing_key(std::string_view bytes) {
+  if (bytes.empty()) return bytes;
+  std::size_t size = static_cast<std::uint8_t>(bytes.back());
+  bytes.remove_suffix(1);
+  if (size == long_key && bytes.size() >= 8) {
+    size = static_cast<std::size_t>(int64_at(bytes, bytes.size() - 8));
+    bytes.remove_suffix(8);
+  }
+  return bytes.substr(bytes.size() - std::min(size, bytes.size()));
 }
 
 void append_field(std::string& out, NullableBytes bytes) {

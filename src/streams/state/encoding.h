@@ -55,6 +55,10 @@ Slot trailing_slot(std::string_view bytes);
 void append_escaped(std::string& out, std::string_view key);
 std::string unescape(std::string_view escaped);
 
+// The key and then its size, so that it can be found after bytes of any length.
+void append_trailing_key(std::string& out, std::string_view key);
+std::string_view trailing_key(std::string_view bytes);
+
 // A length (-1 for null) and the bytes.
 void append_field(std::string& out, NullableBytes bytes);
 

@@ -41,11 +41,15 @@ CachedRow* RowIndex::find(std::string_view key) {
   return nullptr;
 }
 
-CachedRow& RowIndex::add(std::string_view key) {
+CachedRow& RowIndex::add(std::string_view key, std::string_view position) {
   if (++size_ > buckets_.size() / 4 * 3) resize(2 * buckets_.size());
-  last_ = new (::operator new(sizeof(CachedRow) + key.size()))
-      CachedRow{.hash = hash_of(key), .key_size = static_cast<std::uint32_t>(key.size())};
-  std::ranges::copy(key, reinterpret_cast<char*>(last_ + 1));
+  const auto before = static_cast<std::uint32_t>(key.data() - position.data());
+  last_ = new (::operator new(sizeof(CachedRow) + position.size()))
+      CachedRow{.hash = hash_of(key),
+                .key_size = static_cast<std::uint32_t>(key.size()),
+                .bytes_before_key = before,
+                .bytes_after_key = static_cast<std::uint8_t>(position.size() - before - key.size())};
+  std::ranges::copy(position, reinterpret_cast<char*>(last_ + 1));
   place({last_, last_->hash});
   return *last_;
 }

@@ -32,16 +32,21 @@ struct Cell {
   bool may_be_saved : 1 = false;
 };
 
-// The cells of one key. The key's bytes follow it in the same allocation.
+// The cells of one key. Its position, which contains the key, follows it in the same allocation.
 struct CachedRow {
   absl::InlinedVector<Cell, 1> cells;  // by slot
   std::uint64_t last_use = 0;
   std::int64_t changed_from = max_time;  // the oldest time with an unlogged change, if is_changed
   std::uint32_t hash = 0;
   std::uint32_t key_size = 0;
+  std::uint32_t bytes_before_key = 0;  // in the position
+  std::uint8_t bytes_after_key = 0;
   bool is_changed = false;
 
-  std::string_view key() const { return {reinterpret_cast<const char*>(this + 1), key_size}; }
+  std::string_view key() const { return {reinterpret_cast<const char*>(this + 1) + bytes_before_key, key_size}; }
+  std::string_view position() const {
+    return {reinterpret_cast<const char*>(this + 1), std::size_t{bytes_before_key} + key_size + bytes_after_key};
+  }
   Cell* lower_bound(Slot slot);
   std::span<Cell> from(Slot slot) { return {lower_bound(slot), cells.end()}; }
   void prefetch() const {
@@ -72,8 +77,8 @@ class RowIndex {
 
   std::size_t size() const { return size_; }
   CachedRow* find(std::string_view key);
-  // The key must be new.
-  CachedRow& add(std::string_view key);
+  // The key must be new, and a part of `position`.
+  CachedRow& add(std::string_view key, std::string_view position);
   void erase(CachedRow& row);
   // Frees buckets after most rows were erased.
   void shrink();

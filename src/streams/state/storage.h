@@ -18,6 +18,8 @@ class Storage {
   virtual Result<bool> get(std::string_view key, std::string& value) = 0;
   // Visits the keys from `from` to `to`, both inclusive, until `visit` returns false.
   virtual Result<void> scan(std::string_view from, std::string_view to, const Visit& visit) = 0;
+  // Visits the same keys, the last one first.
+  virtual Result<void> scan_back(std::string_view from, std::string_view to, const Visit& visit) = 0;
   // Staged changes take effect atomically in write(). A null value deletes.
   virtual void stage(std::string_view key, NullableBytes value) = 0;
   virtual Result<void> write() = 0;

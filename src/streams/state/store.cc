@@ -1,8 +1,6 @@
 // The cache of a store: lookups, changes and eviction.
 #include "streams/state/store.h"
 
-#include <xxhash.h>
-
 #include <utility>
 
 namespace highwater::streams {
@@ -16,14 +14,18 @@ constexpr std::size_t sampled_rows = 4'096;  // to choose what is evicted
 
 Store::Store(const StoreDefinition& definition, Storage* storage, std::optional<Error>& error)
     : definition_(definition), storage_(storage), error_(error), codec_(definition.objects().clone()) {
-  append_int64(prefix_, static_cast<std::int64_t>(XXH64(definition.name.data(), definition.name.size(), 0)));
-  if (storage_ != nullptr) load_progress();
+  if (definition.order) {
+    key_codec_ = definition.format.key->clone();
+    key_object_ = key_codec_->create();
+  }
+  if (storage_ != nullptr) open_storage();
 }
 
 Store::~Store() {
   visit_rows(rows_.all(), [this](Row& row) {
     for (Cell& cell : row.cells) release(cell);
   });
+  if (key_object_ != nullptr) key_codec_->destroy(key_object_);
 }
 
 void Store::fail(const Error& error) {
@@ -36,12 +38,28 @@ Store::Row* Store::find_row(std::string_view key) {
   return row;
 }
 
+std::string_view Store::position_of(std::string_view key) {
+  const Row* row = definition_.order ? rows_.find(key) : nullptr;
+  return row != nullptr ? row->position() : compute_position(key);
+}
+
+std::string_view Store::compute_position(std::string_view key) {
+  if (!definition_.order) return key;
+  if (!position_buffer_.empty() && trailing_key(position_buffer_) == key) return position_buffer_;
+  position_buffer_.clear();
+  const bool is_decoded = key_codec_->decode(key, key_object_).value_or(false);
+  definition_.order->append(is_decoded ? key_object_ : nullptr, position_buffer_);
+  append_trailing_key(position_buffer_, key);
+  return position_buffer_;
+}
+
 Store::Row& Store::row_for(std::string_view key) {
   if (Row* known = find_row(key)) return *known;
-  Row& row = rows_.add(key);
+  const std::string_view position = compute_position(key);
+  Row& row = rows_.add(key_at(position), position);
   row.last_use = ++uses_;
-  if (ordered_rows_) ordered_rows_->emplace(row.key(), &row);
-  cached_bytes_ += row_overhead + key.size();
+  if (ordered_rows_) ordered_rows_->emplace(row.position(), &row);
+  cached_bytes_ += row_overhead + position.size();
   return row;
 }
 
@@ -139,8 +157,8 @@ void Store::mark_pending(Row& row, Cell& cell) {
 }
 
 void Store::erase_row(Row& row) {
-  cached_bytes_ -= row_overhead + row.key().size();
-  if (ordered_rows_) ordered_rows_->erase(row.key());
+  cached_bytes_ -= row_overhead + row.position().size();
+  if (ordered_rows_) ordered_rows_->erase(row.position());
   rows_.erase(row);
 }
 

@@ -4,6 +4,9 @@
 // after a commit, and atomically with the changelog offset). The storage thus never has uncommitted data, and a window
 // that expires between two saves never reaches it. Aggregates stay deserialized while they are cached.
 //
+// Entries are sorted by the position of their key, and then by slot. A position is the serialized key, unless the store
+// has a KeyOrder. The changelog never depends on that order.
+//
 // Not thread-safe. The first codec or storage error is written to `error`; after that the owner must not commit.
 #pragma once
 
@@ -27,6 +30,13 @@
 
 namespace highwater::streams {
 
+// Makes a key's position begin with bytes that sort like its value.
+struct KeyOrder {
+  std::string name;  // must change whenever `append` gives other bytes. Saved entries are then converted
+  // Called on any thread, with null for a key that cannot be decoded. No result may be the beginning of another.
+  std::function<void(const void* key, std::string& out)> append;
+};
+
 struct StoreDefinition {
   std::string name;
   Format format;
@@ -38,6 +48,7 @@ struct StoreDefinition {
   // For cached objects, if they are not the values that queries return.
   std::shared_ptr<const Codec> object_codec = {};
   std::size_t object_growth = 4;  // the estimated size of an object, in multiples of its serialized size
+  std::optional<KeyOrder> order = {};
 
   const Codec& objects() const { return object_codec ? *object_codec : *format.value; }
 };
@@ -49,7 +60,7 @@ struct StoredEntry {
   std::string value;
 };
 
-// An inclusive range that next_page() consumes.
+// An inclusive range of positions that next_page() consumes.
 struct Cursor {
   std::string from;
   std::optional<std::string> to;
@@ -57,6 +68,8 @@ struct Cursor {
   Slot to_slot = {max_time, max_time};
   bool is_done = false;
   std::size_t page_entries = 128;
+  bool descends = false;
+  std::optional<std::string> key = {};  // if set, its position replaces `from` and `to`
 
   // For a reader that starts with small pages because it may stop early.
   void grow_pages() { page_entries = std::min<std::size_t>(4 * page_entries, 128); }
@@ -119,6 +132,12 @@ class Store {
   std::int64_t offset() const { return offset_; }
   void set_offset(std::int64_t offset) { offset_ = offset; }
 
+  // Whether saved entries have another order than the definition. Until none has, the store seems to lack them, and
+  // must be neither changed nor restored.
+  bool is_converting() const { return unconverted_.has_value(); }
+  // Moves about that many bytes of entries to their positions, atomically. Any later store of this name can go on.
+  void convert(std::size_t bytes);
+
   // These three require that all changes are logged and committed.
   void drop_expired();
   void save();
@@ -151,8 +170,15 @@ class Store {
   void encode(const Cell& cell, std::string& out);
   std::vector<StoredEntry> saved_page(const Cursor& cursor);
   std::vector<std::pair<Row*, Cell*>> cached_page(const Cursor& cursor);
-  const std::string& storage_key(std::string_view key, Slot slot);
-  void load_progress();
+  // Both are valid until the next call.
+  std::string_view position_of(std::string_view key);
+  std::string_view compute_position(std::string_view key);
+  std::string_view key_at(std::string_view position) const {
+    return definition_.order ? trailing_key(position) : position;
+  }
+  const std::string& storage_key(std::string_view position, Slot slot);
+  void open_storage();
+  void stage_progress();
   void load_inputs();
   void append_progress(std::string& out) const;
   bool read_progress(FieldReader& reader);
@@ -174,9 +200,16 @@ class Store {
   Storage* storage_;
   std::optional<Error>& error_;
   std::unique_ptr<Codec> codec_;
+  std::unique_ptr<Codec> key_codec_;  // with an order
+  void* key_object_ = nullptr;
+  std::int64_t order_id_ = 0;  // 0 without an order
+  // Keys of the storage: the beginning of all, that of the entries, and a key after the entries.
   std::string prefix_;
+  std::string entry_prefix_;
+  std::string entries_end_;
+  std::optional<std::string> unconverted_;  // no earlier key has an entry of another order
   RowIndex rows_;
-  std::optional<absl::btree_map<std::string_view, Row*>> ordered_rows_;  // built by the first range scan
+  std::optional<absl::btree_map<std::string_view, Row*>> ordered_rows_;  // by position, from the first range scan
   std::vector<Row*> changed_rows_;
   std::vector<Pending> pending_;  // their rows are among the changed ones
   bool tracks_pending_ = false;
@@ -195,6 +228,7 @@ class Store {
   std::optional<std::string> inputs_;
   std::uint64_t uses_ = 0;
   std::size_t cached_bytes_ = 0;
+  std::string position_buffer_;  // the last one that was computed
   std::string key_buffer_;
   std::string value_buffer_;
 };

@@ -1,4 +1,6 @@
 // How a store writes and reads its changelog and its storage (docs/formats/streams.md).
+#include <xxhash.h>
+
 #include <array>
 #include <utility>
 
@@ -8,24 +10,32 @@ namespace highwater::streams {
 namespace {
 
 constexpr char entry_tag = 'e';
+constexpr char ordered_entry_tag = 'd';  // only in the storage, before the id of the order
+constexpr std::int64_t mixed_orders = -1;
 constexpr std::string_view progress_key = "p";
 constexpr std::string_view inputs_key = "i";
 // Replaying this much of a changelog costs less than creating a database for an empty store.
 constexpr std::int64_t short_changelog = 1'000;
 
+std::uint64_t hash_of_name(std::string_view name) { return XXH64(name.data(), name.size(), 0); }
+
+std::string ordered_entry_prefix(std::string prefix, std::int64_t order_id) {
+  append_int64(prefix += ordered_entry_tag, order_id);
+  return prefix;
+}
+
 }  // namespace
 
-const std::string& Store::storage_key(std::string_view key, Slot slot) {
-  key_buffer_ = prefix_;
-  key_buffer_ += entry_tag;
-  append_escaped(key_buffer_, key);
+const std::string& Store::storage_key(std::string_view position, Slot slot) {
+  key_buffer_ = entry_prefix_;
+  append_escaped(key_buffer_, position);
   append_slot(key_buffer_, slot);
   return key_buffer_;
 }
 
 bool Store::read_saved(std::string_view key, Slot slot) {
   if (!may_be_uncached(key, slot.time)) return false;
-  const Result<bool> found = storage_->get(storage_key(key, slot), value_buffer_);
+  const Result<bool> found = storage_->get(storage_key(position_of(key), slot), value_buffer_);
   if (!found) fail(found.error());
   return found.value_or(false);
 }
@@ -47,16 +57,61 @@ bool Store::read_progress(FieldReader& reader) {
   return reader.is_complete();
 }
 
-void Store::load_progress() {
+void Store::open_storage() {
+  append_int64(prefix_, static_cast<std::int64_t>(hash_of_name(definition_.name)));
+  if (definition_.order) order_id_ = static_cast<std::int64_t>(hash_of_name(definition_.order->name) >> 2U) + 1;
+  entry_prefix_ = order_id_ != 0 ? ordered_entry_prefix(prefix_, order_id_) : prefix_ + entry_tag;
+  entries_end_ = order_id_ != 0 ? ordered_entry_prefix(prefix_, order_id_ + 1) : prefix_ + char{entry_tag + 1};
   const Result<bool> found = storage_->get(prefix_ + std::string(progress_key), value_buffer_);
   if (!found) return fail(found.error());
   if (!*found) return;
   FieldReader reader(value_buffer_);
   offset_ = saved_offset_ = reader.number();
-  if (!read_progress(reader)) fail({.kind = Error::Kind::damaged, .text = "its checkpoint has an unknown format"});
+  const std::int64_t saved_order = read_progress(reader) ? 0 : reader.number();
+  if (!reader.is_complete())
+    return fail({.kind = Error::Kind::damaged, .text = "its checkpoint has an unknown format"});
+  if (saved_order != order_id_) unconverted_ = prefix_ + ordered_entry_tag;
   newest_uncached_ = newest_;
   evicted_keys_.reset();
   load_inputs();
+}
+
+void Store::stage_progress() {
+  value_buffer_.clear();
+  append_int64(value_buffer_, offset_);
+  append_progress(value_buffer_);
+  if (unconverted_ || order_id_ != 0) append_int64(value_buffer_, unconverted_ ? mixed_orders : order_id_);
+  storage_->stage(prefix_ + std::string(progress_key), value_buffer_);
+}
+
+// Each order has its own range of the storage, so an entry tells whether it has moved.
+void Store::convert(std::size_t bytes) {
+  if (!unconverted_ || error_) return;
+  std::vector<std::pair<std::string, std::string>> entries;
+  const std::string from = *std::exchange(unconverted_, std::nullopt);
+  std::size_t taken = 0;
+  const auto take = [&](std::string_view key, std::string_view value) {
+    if (key.starts_with(entry_prefix_)) {
+      unconverted_ = entries_end_;
+    } else if (taken >= bytes) {
+      unconverted_ = key;
+    } else {
+      entries.emplace_back(key, value);
+      taken += key.size() + value.size();
+    }
+    return !unconverted_;
+  };
+  const Result<void> scanned = storage_->scan(from, prefix_ + char{entry_tag + 1}, take);
+  if (!scanned) return fail(scanned.error());
+  for (const auto& [saved, value] : entries) {
+    const bool has_order = saved[prefix_.size()] == ordered_entry_tag;
+    const std::string position = unescape(std::string_view(saved).substr(prefix_.size() + (has_order ? 9 : 1)));
+    const std::string_view key = has_order ? trailing_key(position) : position;
+    storage_->stage(saved, std::nullopt);
+    storage_->stage(storage_key(compute_position(key), trailing_slot(saved)), value);
+  }
+  stage_progress();
+  if (const Result<void> written = storage_->write(); !written) fail(written.error());
 }
 
 // An earlier release leaves the entry as it is, so it counts only at its own offset.
@@ -124,7 +179,7 @@ void Store::restore(NullableBytes key, NullableBytes value, std::string_view inp
   if (slot.detail < max_time) sequence_ = std::max(sequence_, slot.detail + 1);
 }
 
-// By key, since RocksDB inserts sorted keys faster. Comparing copies of their first bytes rarely needs the rows.
+// By position, since RocksDB inserts sorted keys faster. Comparing copies of their first bytes rarely needs the rows.
 std::vector<Store::Row*> Store::unsaved_rows() {
   struct Sorted {
     std::array<std::uint64_t, 3> prefix;
@@ -134,12 +189,12 @@ std::vector<Store::Row*> Store::unsaved_rows() {
   visit_rows(rows_.all(), [&](Row& row) {
     if (std::ranges::none_of(row.cells, [](const Cell& cell) { return cell.is_unsaved; })) return;
     Sorted& entry = sorted.emplace_back(Sorted{{}, &row});
-    row.key().copy(reinterpret_cast<char*>(entry.prefix.data()), sizeof entry.prefix);
+    row.position().copy(reinterpret_cast<char*>(entry.prefix.data()), sizeof entry.prefix);
     for (std::uint64_t& word : entry.prefix) word = std::byteswap(word);
   });
   std::ranges::sort(sorted, [](const Sorted& first, const Sorted& second) {
     const std::strong_ordering order = first.prefix <=> second.prefix;
-    return order != 0 ? order < 0 : first.row->key() < second.row->key();
+    return order != 0 ? order < 0 : first.row->position() < second.row->position();
   });
   std::vector<Row*> rows(sorted.size());
   std::ranges::transform(sorted, rows.begin(), &Sorted::row);
@@ -160,24 +215,21 @@ void Store::save() {
       if (!cell.is_unsaved) continue;
       value_buffer_.clear();
       append_int64(value_buffer_, cell.timestamp);
-      storage_->stage(storage_key(row.key(), cell.slot),
+      storage_->stage(storage_key(row.position(), cell.slot),
                       cell.exists ? NullableBytes(value_buffer_.append(cell.bytes)) : std::nullopt);
       cell.is_unsaved = false;
       cell.may_be_saved = cell.exists;
       has_deleted_cells_ |= !cell.exists;
     }
   });
-  value_buffer_.clear();
-  append_int64(value_buffer_, offset_);
-  append_progress(value_buffer_);
-  storage_->stage(prefix_ + std::string(progress_key), value_buffer_);
+  stage_progress();
   value_buffer_.clear();
   append_int64(value_buffer_, offset_);
   append_field(value_buffer_, inputs_);
   storage_->stage(prefix_ + std::string(inputs_key), value_buffer_);
   if (const Result<void> written = storage_->write(); !written) return fail(written.error());
   saved_offset_ = offset_;
-  if (definition_.retention) storage_->expire(prefix_ + entry_tag, horizon() - 1);
+  if (definition_.retention) storage_->expire(entry_prefix_, horizon() - 1);
 }
 
 }  // namespace highwater::streams

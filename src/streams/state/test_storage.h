@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <iterator>
 #include <map>
 #include <string>
 #include <string_view>
@@ -21,6 +22,11 @@ class MemoryStorage final : public Storage {
   Result<void> scan(std::string_view from, std::string_view to, const Visit& visit) override {
     for (auto entry = entries_.lower_bound(from); entry != entries_.end() && entry->first <= to; ++entry)
       if (!visit(entry->first, entry->second)) break;
+    return {};
+  }
+  Result<void> scan_back(std::string_view from, std::string_view to, const Visit& visit) override {
+    for (auto entry = std::reverse_iterator(entries_.upper_bound(to)); entry != entries_.rend(); ++entry)
+      if (entry->first < from || !visit(entry->first, entry->second)) break;
     return {};
   }
   void stage(std::string_view key, NullableBytes value) override {

@@ -1,0 +1,69 @@
+// The parts of a table's stores that a pull query must read, and how many rows of each. They only narrow the search:
+// the query still filters and sorts the rows that it gets.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "sql/execution/key_order.h"
+#include "sql/syntax/statement.h"
+
+namespace highwater::sql {
+
+// A query that uses only the first rows of a scan in some order. The expressions are resolved.
+struct ScanPage {
+  std::vector<SortItem> order;
+  std::int64_t rows = 0;
+};
+
+// In the bytes of a KeyOrder. No key equals a bound.
+struct KeyRange {
+  std::string from;
+  std::string to{unplaced_keys};
+};
+
+struct RangeLimit {
+  std::int64_t rows = 0;
+  bool descends = false;
+  std::size_t tied_columns = 0;  // unless 0, later rows count too if they agree with the last in that many key columns
+  bool has_utf16_order = false;  // the query orders text as ksqlDB does
+};
+
+struct KeyRanges {
+  std::string order;             // the name of the KeyOrder
+  std::vector<KeyRange> ranges;  // disjoint. The unplaced keys must be read too
+  std::optional<RangeLimit> limit;
+};
+
+// Returns the only value of a key column that can equal an expression, or NULL.
+using KeyValueFinder = std::function<Value(std::size_t column, const Expr&)>;
+
+// `where` may be null, and is bound in `scope`. Returns nothing if the query needs all rows.
+std::optional<KeyRanges> find_key_ranges(const Source& table, const ExprPtr& where, const std::optional<ScanPage>& page,
+                                         const Scope& scope, const KeyValueFinder& find_value);
+
+// Follows the reading of one range in one partition.
+class RangeCounter {
+ public:
+  // Both must outlive the object.
+  RangeCounter(const KeyOrder& order, const std::optional<RangeLimit>& limit) : order_(order), limit_(limit) {}
+
+  // If not, no later key is needed either.
+  bool needs(const Row& key) const { return !last_ || (!last_->empty() && *last_ == tied_bytes(key)); }
+  // For a row that has passed the query's condition.
+  void count(const Row& key);
+
+ private:
+  std::string tied_bytes(const Row& key) const;
+
+  const KeyOrder& order_;
+  const std::optional<RangeLimit>& limit_;
+  std::int64_t rows_ = 0;
+  std::optional<std::string> last_;  // tied_bytes() of the row that has reached the limit
+};
+
+}  // namespace highwater::sql
