@@ -103,6 +103,35 @@ class OfPostgresql(CollationsTest):
         self.assertEqual(self.rows("SELECT usual FROM t WHERE usual > 'adams' ORDER BY usual LIMIT 1;"),
                          self.ask("SELECT usual FROM t WHERE usual > 'adams' ORDER BY usual LIMIT 1"))
 
+    def test_ranges_and_pages_of_keys_read_no_other_rows(self) -> None:
+        self.fill("LOCALE_PROVIDER icu ICU_LOCALE 'en'")
+        keys = {"usual": "'b'", "bytes": "'b'", "swedish": "'zoo'", "loose": "'APPLE'", "id % 9 * 0.5 - 2": "0.5", "(id % 9 - 4)::float8": "-1",
+                "TIMESTAMP '1969-12-28' + id % 9 * INTERVAL '1 day 1 microsecond'": "'1970-01-01'",
+                "md5((id % 9)::text)::uuid": "'a87ff679-a2f3-e71d-9181-a67b7542122c'", "to_jsonb(id % 12)": "'9'"}
+        reads = {}
+        for number, (key, bound) in enumerate(keys.items()):
+            view = f"SELECT {key} AS k, id, COUNT(*) AS n FROM t GROUP BY 1, 2"
+            self.client.query(f"CREATE MATERIALIZED VIEW v{number} AS {view}")
+            for rest in ("ORDER BY k, id LIMIT 5 OFFSET 2", "ORDER BY k DESC, id DESC LIMIT 5", "ORDER BY k, id DESC LIMIT 5", f"WHERE k <= {bound} ORDER BY id",
+                         f"WHERE (k, id) > ({bound}, 20) ORDER BY k, id LIMIT 5", f"WHERE k = {bound} ORDER BY id DESC LIMIT 2"):
+                reads[f"SELECT id FROM v{number} {rest}"] = f"SELECT id FROM ({view}) v {rest}"
+        self.compare({f"SELECT COUNT(*) FROM v{number}": "SELECT COUNT(*) FROM t" for number in range(len(keys))}, self.ask)
+        # From here on, the stores have rows both on disk and in their caches.
+        self.stop()
+        self.restart()
+        self.port = int(eventually("the port", lambda: re.findall(r"can connect to 127.0.0.1:(\d+)", self.sql.output)[1:])[0])
+        self.change()
+        for read, query in reads.items():
+            with self.subTest(read):
+                self.await_answer(read, *[[str(id_)] for id_, in self.ask(query)])
+        trap = "FROM t WHERE 1 / (id - 26) IS NOT NULL"
+        self.assertIn("zero", self.failure(f"SELECT id {trap} ORDER BY -id LIMIT 1"))
+        for read, id_ in {f"SELECT id {trap} ORDER BY id LIMIT 1": "1", f"SELECT id {trap} AND id > 9 ORDER BY id DESC LIMIT 1": "69", f"SELECT MIN(id) {trap} AND id > 26": "27",
+                          f"SELECT MAX(id) FROM (SELECT id {trap} ORDER BY id LIMIT 3) s": "3"}.items():
+            self.await_answer(read, [id_])
+        self.await_answer("SELECT MIN(id) FROM v0 WHERE 1 / COALESCE(LENGTH(k), 0) IS NOT NULL AND k BETWEEN 'a' AND 'zz'",
+                          *[[str(id_)] for id_, in self.ask("SELECT MIN(id) FROM t WHERE usual BETWEEN 'a' AND 'zz'")])
+
     def test_views_are_rebuilt_for_another_collation(self) -> None:
         self.fill("")
         query = "SELECT id FROM t ORDER BY usual, id LIMIT 9"

@@ -38,6 +38,8 @@ class Pull(ResultsTest):
             self.assertEqual(self.rows(f"SELECT * FROM placed WHERE k IN {(*keys, 'none')};", server), sorted(rows))
             self.assertEqual(self.result("SELECT * FROM placed ORDER BY v, w DESC;", server=server), by_v)
             self.assertEqual(self.result("SELECT k FROM placed ORDER BY v + 1, w DESC LIMIT 7;", server=server), [row[:1] for row in by_v[:7]])
+            self.assertEqual(self.result("SELECT * FROM placed WHERE k > 'k10' ORDER BY k LIMIT 3 OFFSET 1;", server=server), sorted(rows)[4:7])
+            self.assertEqual(self.result("SELECT * FROM placed WHERE k LIKE 'k1%' ORDER BY k DESC LIMIT 2;", server=server), [rows[19], rows[18]])
 
     def test_a_server_without_memory_for_its_first_rows_sends_them_all(self):
         servers = [self.start(), self.start({"highwater.sql.push.max.state.bytes": 1})]
