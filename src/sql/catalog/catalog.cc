@@ -1,7 +1,6 @@
 #include "sql/catalog/catalog.h"
 
 #include "common/foundation/base/nearest_word.h"
-#include "sql/expression/captured_operands.h"
 #include "sql/types/collation.h"
 #include "sql/types/database_type.h"
 

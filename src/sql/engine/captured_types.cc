@@ -3,13 +3,9 @@
 #include <fmt/core.h>
 
 #include <algorithm>
-#include <iterator>
-#include <map>
 #include <ranges>
 
-#include "serde/cdc/capture_status.h"
 #include "sql/engine/compatibility.h"
-#include "sql/expression/captured_operands.h"
 #include "sql/plan/change_events.h"
 #include "sql/types/collation.h"
 #include "sql/types/database_type.h"
@@ -20,82 +16,21 @@
 namespace highwater::sql {
 namespace {
 
-// Empty if the answers are the database's.
-std::string_view difference_of(DatabaseType::Kind kind) {
-  using enum DatabaseType::Kind;
-  switch (kind) {
-    case none:
-    case padded:
-    case uuid:
-    case calendar_interval:
-    case precise_instant:
-    case precise_local_time:
-    case instant:
-    case local_time:
-    case duration:
-    case real:
-    case varying_scale:
-    case json:
-    case jsonb:
-    case typed_uuid:
-    case smallint:
-    case ordered_enum:
-    case system:
-    case vector:
-    case sort_key:
-      break;
-    case unknown:
-      return "no change event has shown the database type yet, so comparisons may differ. Once the topic has an event, "
-             "declare the table again with CREATE OR REPLACE.";
-    case caseless:
-      return "the database ignores case or accents, but comparisons, joins and groups here do not. Use LOWER() on both "
-             "sides.";
-    case enumeration:
-      return "the database orders an enum as it was declared, but the events lack that order. To get it, order by a "
-             "CASE expression.";
-    case money:
-      return "the database rounds products and quotients of money to cents, but this server does not. To get the same "
-             "results, use ROUND().";
-    case interval: {
-      static const std::string text = fmt::format(
-          "the source sends only the length of an interval, without its months and days, so 36 hours are read as 1 day "
-          "12 hours, and months as a fixed number of days. {}. Except in materialized views and in queries over "
-          "PostgreSQL's protocol, an interval is a number of microseconds or a string.",
-          cdc::exact_intervals_remedy);
-      return text;
-    }
-    case opaque:
-      return "the database compares these values by the rules of their data type, but this server only knows their "
-             "text.";
-    case mysql_text:
-      return "MySQL's usual collations ignore case, accents and often trailing spaces, and order an ENUM as it was "
-             "declared. Comparisons, joins and groups here do not. Use LOWER(RTRIM()) on both sides.";
-  }
-  return {};
+// For the columns that pass the test. Nothing if there are none.
+template <class Test>
+void add_column_warning(std::vector<std::string>& warnings, const Source& table, const Columns& columns,
+                        const Test& test, std::string_view difference) {
+  std::string names;
+  for (const Column& column : columns)
+    if (test(column.type)) names += (names.empty() ? "" : ", ") + quote_identifier(column.name);
+  if (!names.empty()) warnings.push_back(fmt::format("{} of {}: {}", names, quote_identifier(table.name), difference));
 }
 
-std::vector<std::string> column_warnings(const Source& table, const Columns& columns) {
-  std::map<std::string_view, std::string> names;
-  for (const Column& column : columns) {
-    const std::string& collation = column.type.collation().name;
-    const bool is_collated = column.type.database_type().kind == DatabaseType::Kind::mysql_text
-                                 ? !collation.empty()
-                                 : ignores_spelling(collation);
-    if (is_interval_text(column.type) || is_collated) continue;
-    std::string_view difference = difference_of(column.type.database_type().kind);
-    if (difference.empty()) continue;
-    // The table has the type, and only the query's rules lack it.
-    if (const Column* declared = table.find(column.name);
-        declared != nullptr && is_captured_type(declared->type) && !is_captured_type(column.type))
-      difference =
-          "the database compares these values by their type, but this query compares them as text. To compare them as "
-          "the database does, create a new materialized view.";
-    names[difference] += ", " + quote_identifier(column.name);
-  }
-  std::vector<std::string> warnings;
-  for (const auto& [difference, list] : names)
-    warnings.push_back(fmt::format("{} of {}: {}", list.substr(2), quote_identifier(table.name), difference));
-  return warnings;
+void add_unknown_columns(std::vector<std::string>& warnings, const Source& table, const Columns& columns) {
+  const auto is_unknown = [](const Type& it) { return it.database_type().kind == DatabaseType::Kind::unknown; };
+  add_column_warning(warnings, table, columns, is_unknown,
+                     "no change event has shown the database type yet, so comparisons may differ. Once the topic has "
+                     "an event, declare the table again with CREATE OR REPLACE.");
 }
 
 // Whether the enum has each of these labels, in the same order.
@@ -103,9 +38,9 @@ bool orders_all_labels(const Type& type, std::string_view labels) {
   if (labels == type.database_type().labels) return true;
   std::string previous;
   for (const auto label : std::views::split(labels, ',')) {
-    const auto key = sort_key_of(Value::string({label.begin(), label.end()}), type);
-    if (!key || key->as_string() < previous) return false;
-    previous = key->as_string();
+    const auto key = enum_sort_key({label.begin(), label.end()}, type.database_type().labels);
+    if (!key || *key < previous) return false;
+    previous = *key;
   }
   return true;
 }
@@ -131,14 +66,6 @@ SqlResult<void> add_database_types(Source& table, const Source* existing, Enviro
     if (!sampled && column.type.contains(TypeKind::string) &&
         (existing == nullptr || existing->find(column.name) == nullptr))
       column.type = column.type.with_database_type({DatabaseType::Kind::unknown});
-  // Clients have read such a column as text or as an integer, so it stays one.
-  for (Column& column : table.columns) {
-    const Column* before = existing != nullptr ? existing->find(column.name) : nullptr;
-    const Type plain = without_captured_type(column.type);
-    if (before != nullptr && !is_captured_type(before->type) && !is_enum(column.type) && before->type == plain &&
-        before->type.database_type() == plain.database_type())
-      column.type = plain;
-  }
   return {};
 }
 
@@ -160,8 +87,8 @@ std::optional<Source> with_new_types(const Source& table, const Columns& sampled
     const Column& column = table.columns[i];
     const auto now = std::ranges::find(sampled, column.name, &Column::name);
     if (now == sampled.end()) continue;
-    const bool has_new_labels =
-        is_enum(column.type) && is_enum(now->type) && !orders_all_labels(column.type, now->type.database_type().labels);
+    const bool has_new_labels = has_labels(column.type) && has_labels(now->type) &&
+                                !orders_all_labels(column.type, now->type.database_type().labels);
     // The store of a SOURCE TABLE has its columns' types.
     const bool has_new_type = has_new_labels || (!table.read_only && is_finer(column.type, now->type));
     const Collation& collation = (now->type.collation().name.empty() ? column : *now).type.collation();
@@ -181,7 +108,8 @@ std::string rounded_keys(const Source& table) {
 
 std::vector<std::string> captured_table_warnings(const Source& table) {
   using Kind = DatabaseType::Kind;
-  std::vector<std::string> warnings = column_warnings(table, table.columns);
+  std::vector<std::string> warnings;
+  add_unknown_columns(warnings, table, table.columns);
   const auto has_type = [&](TypeKind kind) {
     return std::ranges::any_of(table.columns, [&](const Column& column) {
       return column.type.contains(kind) && !is_precise_time(column.type) && !is_interval_text(column.type);
@@ -189,8 +117,7 @@ std::vector<std::string> captured_table_warnings(const Source& table) {
   };
   const auto count = [&](Kind kind) {
     return std::ranges::count(table.columns, kind, [](const Column& it) {
-      const Type type = without_captured_type(it.type);
-      return type.database_type().is_computable() ? Kind::none : type.database_type().kind;
+      return it.type.database_type().is_computable() ? Kind::none : it.type.database_type().kind;
     });
   };
   const auto has_collation = [](const Column& it) { return !it.type.collation().name.empty(); };
@@ -214,11 +141,17 @@ std::vector<std::string> captured_table_warnings(const Source& table) {
 std::vector<std::string> captured_input_warnings(const Plan& plan) {
   std::vector<std::string> warnings;
   for (const auto& [alias, source] : plan.analysis.sources) {
-    const Columns read = columns_read(plan, source->name);
     Columns columns = source->columns;
+    const Columns read = columns_read(plan, source->name);
     std::erase_if(columns, [&](const Column& it) { return std::ranges::count(read, it.name, &Column::name) == 0; });
-    for (Column& column : columns) column.type = type_under_rules(column.type, plan.rules.expressions);
-    std::ranges::move(column_warnings(*source, columns), std::back_inserter(warnings));
+    add_unknown_columns(warnings, *source, columns);
+    const auto is_compared_as_text = [&rules = plan.rules.expressions](const Type& it) {
+      return rules.has_utf16_order && it.is_own_type() &&
+             (is_citext(it) || type_under_rules(it, rules).database_type() != it.database_type());
+    };
+    add_column_warning(warnings, *source, columns, is_compared_as_text,
+                       "the state of this query compares these values as text. To compare them as the database does, "
+                       "create a new materialized view.");
     if (!source->has_envelope && reads_change_events(plan, *source))
       warnings.push_back(
           fmt::format("{} uses the column types of the change events, so char(n) padding is significant. To use the "

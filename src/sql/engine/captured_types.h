@@ -1,4 +1,4 @@
-// The database types of a captured table's columns, and the warnings for those that SQL compares differently.
+// The database types of a captured table's columns, and the warnings for those that the events do not show.
 #pragma once
 
 #include <optional>
@@ -13,7 +13,7 @@ namespace highwater::sql {
 // Without an event in the topic, the columns keep the types of `existing`, which may be null.
 SqlResult<void> add_database_types(Source& table, const Source* existing, Environment& environment);
 
-// A column that is declared as JSON, JSONB, UUID or SMALLINT gets that type, unless the events have shown another.
+// A column that is declared as JSONB, UUID or the like gets that type, unless the events have shown another.
 void add_declared_types(Source& table, const std::vector<ColumnDefinition>& declared, const Catalog& catalog);
 
 // The table with the labels, collations and microseconds that its columns have in `sampled`. Nothing unless those are

@@ -16,7 +16,7 @@ namespace highwater::sql {
 namespace {
 
 Type enum_of(const char* labels) {
-  return Type(TypeKind::string).with_database_type({.kind = DatabaseType::Kind::ordered_enum, .labels = labels});
+  return Type(TypeKind::string).with_database_type({.kind = DatabaseType::Kind::enumeration, .labels = labels});
 }
 
 struct CapturedFixture final : Environment {
@@ -49,15 +49,16 @@ struct CapturedFixture final : Environment {
 
 }  // namespace
 
-TEST_CASE("a captured table of 1.3.0 keeps its types when it is replaced, but learns the order of its enums") {
+TEST_CASE("a captured table of 1.3.0 learns its types and the order of its enums when it is replaced") {
   CapturedFixture fixture;
   Json earlier = fixture.declare().to_json();
   earlier.find("source")->set("databaseTypes", Json::object({{"ID", "uuid"}, {"ATTRS", "opaque"}, {"MOOD", "enum"}}));
   fixture.apply(earlier);
-  CHECK(fixture.count_captured("T") == 0);
+  CHECK(!has_labels(fixture.engine.catalog().find_source("T")->find("MOOD")->type));
   fixture.apply(fixture.declare().to_json());
-  CHECK(fixture.count_captured("T") == 1);
-  CHECK(is_enum(fixture.engine.catalog().find_source("T")->find("MOOD")->type));
+  CHECK(fixture.count_captured("T") == 4);
+  CHECK(is_jsonb(fixture.engine.catalog().find_source("T")->find("ATTRS")->type));
+  CHECK(has_labels(fixture.engine.catalog().find_source("T")->find("MOOD")->type));
 }
 
 TEST_CASE("a query whose rules compare an enum as text advises a new view") {

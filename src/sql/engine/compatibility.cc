@@ -18,7 +18,7 @@ bool has_field_names(FormatKind format) {
 }
 
 bool is_readable_as(const Type& before, const Type& after, FormatKind format) {
-  if (before == after) return true;
+  if (before.has_form_of(after)) return true;
   if (format == FormatKind::kafka) return false;
   if (before.is(TypeKind::integer) && after.is(TypeKind::bigint)) return true;
   if (before.kind() != after.kind()) return false;
@@ -40,7 +40,7 @@ DatabaseType padding_of(const Type& type) {
 }
 
 bool has_other_labels(const Type& before, const Type& after) {
-  return is_enum(after) && before.database_type() != after.database_type();
+  return has_labels(after) && before.database_type() != after.database_type();
 }
 
 // A sum has 38 digits whatever its scale, and does not use the first ones. A rebuild replaces the stored rows.
@@ -56,7 +56,7 @@ bool is_same_key(const Column& before, const Column& after, const Source& source
   if (source.has_envelope && is_finer(before.type, after.type)) return before.name == after.name;
   const bool may_widen = before.type.is(TypeKind::integer) && !(source.derived && uses_registry(format));
   return before.name == after.name &&
-         (may_widen ? is_readable_as(before.type, after.type, format) : before.type == after.type);
+         (may_widen ? is_readable_as(before.type, after.type, format) : before.type.has_form_of(after.type));
 }
 
 // The leading steps that pass the records of a stream to an aggregate, which stores nothing of them but its results.
@@ -129,7 +129,7 @@ SqlResult<void> check_compatible_columns(const Source& existing, const Source& r
 }
 
 bool has_wider_number(const Type& before, const Type& after) {
-  if (!before.is_nested() || before.kind() != after.kind()) return before != after;
+  if (!before.is_nested() || before.kind() != after.kind()) return !before.has_form_of(after);
   for (std::size_t i = 0; i < before.fields().size(); ++i) {
     const Type::Field& field = before.fields()[i];
     const std::optional<std::size_t> index = before.is(TypeKind::structure) ? after.field_index(field.name) : i;
@@ -149,7 +149,8 @@ bool orders_by_earlier_labels(const Plan& plan, const Source& current) {
   return has_ordered && std::ranges::any_of(columns_read(plan, current.name), [&](const Column& column) {
            const Column* now = current.find(column.name);
            // The plan may also have ordered it as text.
-           return now != nullptr && has_other_labels(column.type, now->type) && (*has_ordered || !is_enum(column.type));
+           return now != nullptr && has_other_labels(column.type, now->type) &&
+                  (*has_ordered || !has_labels(column.type));
          });
 }
 
@@ -182,8 +183,9 @@ std::string inexact_column(const Plan& plan, const Source& current) {
         return column.name;
   }
   for (const Column& column : plan.rules.is_view ? columns_read(plan, current.name) : Columns())
-    if (const Column* now = current.find(column.name);
-        now != nullptr && column.type.contains(TypeKind::string) && now->type.collation() != column.type.collation())
+    if (const Column* now = current.find(column.name); now != nullptr && column.type.contains(TypeKind::string) &&
+                                                       (now->type.collation() != column.type.collation() ||
+                                                        (plan.rules.layout.has_utf16_order && is_citext(now->type))))
       return column.name;
   return {};
 }

@@ -113,8 +113,8 @@ SqlResult<Columns> declared_columns(const Statement& statement, const Catalog& c
 Columns time_columns_of(const Source& replaced) {
   Columns columns = replaced.columns;
   std::erase_if(columns, [](const Column& it) {
-    return with_microseconds(it.type) == with_milliseconds(it.type) && !is_interval_type(it.type) &&
-           !is_interval_text(it.type);
+    return with_microseconds(it.type) == with_milliseconds(it.type) && !is_interval_type(scalar_of(it.type)) &&
+           !is_interval_text(it.type) && !has_interval_texts(it.type);
   });
   return columns;
 }

@@ -8,14 +8,15 @@
 
 #include "common/foundation/base/whole_number.h"
 #include "serde/datetime/calendar.h"
-#include "sql/expression/captured_operands.h"
 #include "sql/expression/collated_operands.h"
+#include "sql/expression/comparison_keys.h"
 #include "sql/expression/database_operands.h"
 #include "sql/expression/intervals.h"
 #include "sql/expression/operand_groups.h"
 #include "sql/expression/operators.h"
 #include "sql/expression/postgres_operands.h"
 #include "sql/expression/time_precision.h"
+#include "sql/expression/typed_operands.h"
 #include "sql/functions/exact_sums.h"
 #include "sql/functions/postgres_aggregates.h"
 #include "sql/functions/registry.h"
@@ -27,7 +28,6 @@
 #include "sql/types/database_type.h"
 #include "sql/types/microseconds.h"
 #include "sql/types/planner_casts.h"
-#include "sql/types/sort_keys.h"
 
 namespace highwater::sql {
 namespace {
@@ -104,7 +104,7 @@ SqlResult<ResolvedFunction> resolve_and_coerce(const Expr& call, Nodes& nodes, c
     const std::string_view parameter = function.match.parameters[i];
     if (parameter == "PATH" && nodes[i]->type().is(TypeKind::string)) nodes[i] = split_array(nodes[i]);
     if (parameter.starts_with("JSON")) {
-      HW_ASSIGN(nodes[i], captured_conversion(nodes[i], function.match.types[i]));
+      HW_ASSIGN(nodes[i], typed_conversion(nodes[i], function.match.types[i]));
     }
     // A function sees each decimal with its own scale.
     if (nodes[i]->type().is(TypeKind::decimal) && function.match.types[i].is(TypeKind::decimal)) continue;
@@ -223,20 +223,6 @@ SqlResult<void> check_postgres_reading(const Expr& expr) {
                      expr.position);
 }
 
-// NULLIF of two jsonb values, of which 1.0 equals 1. Null for other calls.
-NodePtr jsonb_nullif_node(const Expr& call, const Nodes& operands) {
-  if (call.text != "NULLIF" || operands.size() != 2 || !std::ranges::all_of(operands, is_jsonb, &ExprNode::type))
-    return nullptr;
-  return make_node(operands[0]->type(), [operands](EvalFrame& frame) {
-    Value value = operands[0]->evaluate(frame);
-    const Result<Value> key = sort_key_of(value, operands[0]->type());
-    const Result<Value> other = sort_key_of(operands[1]->evaluate(frame), operands[1]->type());
-    if (!key || !other) return frame.fail("NULLIF cannot compare text that is not JSON");
-    if (*key == *other) value = {};
-    return value;
-  });
-}
-
 class Binder {
  public:
   explicit Binder(const Scope& scope) : scope_(scope), rules_(scope.rules) {}
@@ -271,7 +257,7 @@ class Binder {
     if (node) node = with_result_precision(expr, *node, rules_);
     if (node && rules_.has_full_scales && has_varying_scale((*node)->type())) node = full_scales_node(*node);
     if (!node || (rules_.is_postgres && (*node)->type().database_type().is_computable())) return node;
-    return is_enum((*node)->type()) ? *node : without_database_type(*node);
+    return (*node)->type().is_own_type() ? *node : without_database_type(*node);
   }
 
   // For a value that may be stored.
@@ -313,12 +299,10 @@ class Binder {
       for (NodePtr& operand : operands) operand = with_object_names(operand, scope_);
     adapt_database_operands(call, operands);
     if (call.text.starts_with("JSONB_CONTAIN") || call.text == "ARRAYS_OVERLAP") read_quoted_array(call, operands);
-    HW_ASSIGN(const Type adapted, adapt_captured_operands(call, operands, rules_));
-    if (NodePtr node = jsonb_nullif_node(call, operands)) return fold(node, operands);
+    HW_ASSIGN(const Type adapted, adapt_typed_operands(call, operands, rules_));
     const NodePtr first = operands.empty() ? nullptr : operands[0];
     HW_ASSIGN(const DatabaseType inherited, adapt_to_postgres(call, operands));
-    if (NodePtr node = bind_interval_choice(call.text, operands)) return fold(node, operands);
-    HW_ASSIGN(const NodePtr choice, bind_collated_choice(call, operands, rules_));
+    HW_ASSIGN(const NodePtr choice, bind_keyed_choice(call, operands, rules_));
     if (choice) return fold(choice, operands);
     if (NodePtr node = bind_case_mapping(call, operands, rules_)) return node;
     if (call.text == "COALESCE") keep_chosen_scales(call, operands, rules_);
@@ -339,8 +323,8 @@ class Binder {
     is_deterministic_ = is_deterministic_ && function.is_deterministic();
     if (function.is_deterministic()) node = fold(node, operands);
     const bool is_nullif = rules_.is_postgres && call.text == "NULLIF";
-    return with_captured_result(is_nullif ? with_nullif_type(node, first, rules_.zone) : inheriting(node, inherited),
-                                adapted);
+    return with_typed_result(is_nullif ? with_nullif_type(node, first, rules_.zone) : inheriting(node, inherited),
+                             adapted);
   }
 
   SqlResult<void> define(DefinedFunction& function, const Expr& body) {
@@ -407,17 +391,17 @@ class Binder {
     const Type type = operands[0]->type();
     if (call.args[1]->kind == ExprKind::string_literal && !type.is_nested() && !type.is(TypeKind::null)) {
       HW_ASSIGN(operands[1], is_captured_type(type)
-                                 ? captured_conversion(operands[1], Type::array(type))
+                                 ? typed_conversion(operands[1], Type::array(type))
                                  : postgres_conversion(operands[1], quoted_array_type(type), rules_.zone));
     }
     if (!operands[1]->type().is(TypeKind::array)) return invalid("ANY and ALL need an array or a subquery.");
     const ExprPtr written = make_operator(ExprKind::comparison, {call.args[0], make_column("", "")}, std::string(op));
     Nodes pair{is_constant_node(operands[0]) ? operands[0] : make_column_node(type, 0),
                make_column_node(operands[1]->type().element(), 1)};
-    HW_TRY(adapt_captured_operands(*written, pair, rules_));
+    HW_TRY(adapt_typed_operands(*written, pair, rules_));
     HW_TRY(adapt_to_postgres(*written, pair));
     adapt_literals(*written, pair);
-    HW_TRY(adapt_collated_operands(*written, pair, rules_));
+    HW_TRY(use_comparison_keys(*written, pair, rules_));
     HW_ASSIGN(const NodePtr test, bind_comparison(op, pair[0], pair[1], logic()));
     return fold(any_element_node(operands[0], operands[1], test), operands);
   }
@@ -476,17 +460,18 @@ class Binder {
     if (const std::string_view name = json_function_for(expr, operands); !name.empty())
       return call_json_function(name, expr, operands);
     adapt_database_operands(expr, operands);
-    HW_ASSIGN(const Type adapted, adapt_captured_operands(expr, operands, rules_));
+    HW_ASSIGN(const Type adapted, adapt_typed_operands(expr, operands, rules_));
     if (expr.kind == ExprKind::comparison || expr.kind == ExprKind::between) HW_TRY(read_time_literals(expr, operands));
     HW_ASSIGN(const DatabaseType inherited, adapt_to_postgres(expr, operands));
     if (rules_.postgres_literals &&
         (expr.kind == ExprKind::comparison || expr.kind == ExprKind::between || expr.kind == ExprKind::arithmetic))
       adapt_literals(expr, operands);
-    HW_TRY(adapt_collated_operands(expr, operands, rules_));
+    HW_TRY(expr.kind == ExprKind::like ? fold_like_operands(operands, rules_)
+                                       : use_comparison_keys(expr, operands, rules_));
     if (expr.kind != ExprKind::make_array) keep_chosen_scales(expr, operands, rules_);
     HW_ASSIGN(const NodePtr node, build(expr, operands));
     if (expr.kind == ExprKind::lambda_variable) return node;
-    return with_captured_result(inheriting(fold(node, operands), inherited), adapted);
+    return with_typed_result(inheriting(fold(node, operands), inherited), adapted);
   }
 
   SqlResult<NodePtr> bind_with_months(const Expr& expr, const Expr& months) {
@@ -644,12 +629,12 @@ class Binder {
     if (call.text == sort_key_function && call.args.size() == 1) {
       HW_ASSIGN(const NodePtr value, bind(*call.args[0]));
       if (value->type().is(TypeKind::float64)) return without_negative_zero(value);
-      return collation_key_node(sort_key_node(value, rules_), rules_);
+      return sort_key_node(value, rules_);
     }
     if (call.text == collate_function && call.args.size() == 2) {
       HW_ASSIGN(const NodePtr value, bind(*call.args[0]));
       HW_ASSIGN(collation_, written_collation(call, value->type(), rules_));
-      return with_collation(value, collation_);
+      return with_collation(is_mysql_enum(value->type()) ? retyped(value, {}) : value, collation_);
     }
     if (const std::string_view op = any_operator(call); !op.empty()) return bind_any(call, op);
     if (is_system_call(call, scope_.system) || is_postgres_call(call.text)) return bind_function(call);
@@ -703,16 +688,20 @@ AggregatePtr replaced_aggregate(std::string_view name, std::span<const Type> inp
   return rules.postgres_literals && is_decimal_mean ? decimal_mean(inputs[0]) : nullptr;
 }
 
-// Returns the type of the values among which the aggregate chooses by their order, if it does.
-SqlResult<Type> use_sort_keys(std::string_view name, Nodes& operands, const ExpressionRules& rules) {
-  if (operands.empty()) return {};
+// Returns the keys, if the aggregate chooses one of its values by them.
+SqlResult<std::optional<ComparisonKeys>> use_sort_keys(std::string_view name, Nodes& operands,
+                                                       const ExpressionRules& rules) {
   if (operands.size() > 1 && sorts_its_values(name) && operands.back()->type().is(TypeKind::structure)) {
-    HW_ASSIGN(operands.back(), collation_key_node(sort_key_node(operands.back(), rules), rules));
+    HW_ASSIGN(operands.back(), sort_key_node(operands.back(), rules));
   }
-  if (name != "MIN" && name != "MAX" && name != "MODE" && name != "PERCENTILE_DISC") return {};
-  Type type = operands[0]->type();
-  HW_ASSIGN(operands[0], collation_keyed_node(keyed_value_node(operands[0], rules), rules));
-  return type;
+  if (operands.empty() || (name != "MIN" && name != "MAX" && name != "MODE" && name != "PERCENTILE_DISC"))
+    return std::nullopt;
+  const Type type = operands[0]->type();
+  HW_ASSIGN(const auto keys, find_comparison_keys({&type, 1}, Compared::for_order, rules));
+  // The text of BYTES cannot be read again.
+  if (!keys || !keys->keyed || (type.is_nested() && type.contains(TypeKind::bytes))) return std::nullopt;
+  operands[0] = convert_values(operands[0], keys->type, keys->keyed);
+  return keys;
 }
 
 bool was_integer(const Expr& expr, const Scope& scope) {
@@ -779,11 +768,10 @@ SqlResult<BoundExpr> bind_predicate(const Expr& expr, const Scope& scope, std::s
 
 SqlResult<ExprPtr> sort_expression(const ExprPtr& expr, const Scope& scope) {
   HW_ASSIGN(const NodePtr node, Binder(scope).bind(*expr));
-  if (is_calendar_interval(node->type())) return cast_by_name(expr, interval_length_cast);
   // The stores of earlier layouts have the number itself in their keys.
   const bool is_float =
       node->type().is(TypeKind::float64) && scope.rules.is_postgres && !scope.rules.has_millisecond_times;
-  const bool needs_key = is_float || has_sort_key(node->type()) || needs_collation_key(node->type(), scope.rules);
+  const bool needs_key = is_float || sort_key_node(node, scope.rules).value_or(nullptr) != node;
   return needs_key ? make_call(std::string(sort_key_function), {expr}, expr->position) : expr;
 }
 
@@ -842,7 +830,8 @@ SqlResult<BoundAggregate> bind_aggregate(const Expr& call, const Scope& scope) {
     for (NodePtr& operand : operands)
       if (is_system_type(operand->type())) operand = retyped(operand, {});
   if (scope.rules.calendar_intervals) adapt_interval_arguments(full.text, operands);
-  HW_ASSIGN(const Type chosen, use_sort_keys(full.text, operands, scope.rules));
+  const Type chosen = operands.empty() ? Type() : operands[0]->type();
+  HW_ASSIGN(const std::optional<ComparisonKeys> keys, use_sort_keys(full.text, operands, scope.rules));
   BoundAggregate bound{.is_null_without_values = is_standard};
   std::vector<Type> inputs;
   for (const NodePtr& operand : operands) inputs.push_back(operand->type());
@@ -885,8 +874,9 @@ SqlResult<BoundAggregate> bind_aggregate(const Expr& call, const Scope& scope) {
     bound.function = with_duration_result(bound.function);
   if (interpolates_intervals) bound.function = with_interval_result(bound.function);
   if (scope.rules.has_full_scales) bound.function = with_full_result_scale(bound.function);
-  if (has_sort_key(chosen) || needs_collation_key(chosen, scope.rules)) {
-    bound.function = with_keyless_result(bound.function, chosen);
+  if (keys) {
+    const Type type = is_mysql_enum(chosen) ? chosen.with_database_type({}) : chosen;
+    bound.function = with_converted_result(bound.function, type, keys->value_in);
   } else if (has_text(bound.function->type()) && !inputs.empty() && !inputs[0].collation().name.empty()) {
     bound.function = with_result_collation(bound.function, inputs[0].collation());
   }

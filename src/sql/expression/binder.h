@@ -77,7 +77,7 @@ SqlResult<BoundExpr> bind_expression(const Expr& expr, const Scope& scope);
 SqlResult<BoundExpr> bind_predicate(const Expr& expr, const Scope& scope, std::string_view clause);
 // The type that a column has under these rules.
 Type type_under_rules(const Type& type, const ExpressionRules& rules);
-// What to sort by in place of `expr`: itself, unless its type has another order than its values (see sort_keys.h).
+// What to sort by in place of `expr`: itself, unless its type has another order than its values (comparison_keys.h).
 SqlResult<ExprPtr> sort_expression(const ExprPtr& expr, const Scope& scope);
 // Evaluates an expression without columns and coerces it to a column's type, as for INSERT VALUES.
 SqlResult<Value> evaluate_as(const Expr& expr, const Type& type, const Scope& scope = {});

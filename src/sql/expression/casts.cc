@@ -5,10 +5,10 @@
 #include "common/foundation/base/utf8.h"
 #include "common/foundation/base/whole_number.h"
 #include "serde/datetime/calendar.h"
-#include "sql/expression/captured_operands.h"
 #include "sql/expression/intervals.h"
 #include "sql/expression/operators.h"
 #include "sql/expression/time_precision.h"
+#include "sql/expression/typed_operands.h"
 #include "sql/functions/postgres_numbers.h"
 #include "sql/syntax/parser.h"
 #include "sql/types/array_text.h"
@@ -182,7 +182,7 @@ std::optional<Value> postgres_value(const Value& value, const Type& from, const 
 }
 
 bool keeps_values(const Type& from, const Type& to, const TimeZone& zone) {
-  if (from != to || (is_real(to) && !is_real(from))) return false;
+  if (!from.has_form_of(to) || (is_real(to) && !is_real(from))) return false;
   const bool changes_zone = is_instant(from) ? is_local_time(to) : is_local_time(from) && is_instant(to);
   return !changes_zone || zone.id() == "UTC";
 }
@@ -202,8 +202,6 @@ NodePtr checked_smallint(const NodePtr& number) {
     return value.is_null() || fits ? value : frame.fail("The number exceeds SMALLINT");
   });
 }
-
-bool is_plain_array(const Type& type) { return type.is(TypeKind::array) && !type.element().is_nested(); }
 
 SqlResult<NodePtr> bind_array_cast(const Expr& cast, const NodePtr& operand, const Scope& scope) {
   NodePtr array = operand->type().is(TypeKind::string) ? split_array(operand) : operand;
@@ -283,7 +281,7 @@ SqlResult<NodePtr> bind_postgres_cast(const Expr& cast, const NodePtr& operand, 
       system && !resolve_type(*cast.type, scope.types))
     return bind_system_cast(operand, *system, scope);
   if (scope.rules.has_captured_types()) {
-    if (SqlResult<NodePtr> node = bind_captured_cast(cast, operand, scope); !node || *node) return node;
+    if (SqlResult<NodePtr> node = bind_typed_cast(cast, operand, scope); !node || *node) return node;
   }
   if (name == "JSON" && is_postgres_json(from) && !resolve_type(*cast.type, scope.types)) return operand;
   if (scope.rules.calendar_intervals && !(name == "INTERVAL" && resolve_type(*cast.type, scope.types)))

@@ -25,8 +25,7 @@ bool is_compared_with_first(const Expr& expr, std::size_t index) {
 void adapt_database_operands(const Expr& expr, Nodes& operands) {
   const auto adapt = [&](std::size_t literal, std::size_t column) {
     const DatabaseType type = operands[column]->type().database_type();
-    if (type != DatabaseType() && !is_captured_type(operands[column]->type()) &&
-        expr.args[literal]->kind == ExprKind::string_literal)
+    if (type.kind == DatabaseType::Kind::padded && expr.args[literal]->kind == ExprKind::string_literal)
       operands[literal] =
           make_constant(TypeKind::string, canonical_value(Value::string(expr.args[literal]->text), type));
   };

@@ -1,4 +1,4 @@
-// PostgreSQL's rules for the operands of captured char(n) and uuid columns. Private to this module.
+// PostgreSQL's rules for the operands of captured char(n) columns. Private to this module.
 #pragma once
 
 #include "sql/expression/node.h"

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <atomic>
+#include <map>
 #include <memory>
 #include <string>
 
@@ -34,11 +35,15 @@ struct ExpressionRules {
   // The same once a result depends on keys of ICU or the C library.
   std::shared_ptr<std::atomic<bool>> has_library_keys;
 
+  // The enums of the query's sources, by the names that casts have. Those of others may come from another database.
+  std::shared_ptr<const std::map<std::string, Type>> enums;
+
   std::string collation;  // of text that has none of its own; empty for ksqlDB's order
   TimeZone zone;          // in which instants have dates and hours
 
   // Whether json, jsonb, uuid and smallint are types of their own.
   bool has_captured_types() const { return is_postgres && !has_text_types; }
+  bool orders_arrays() const { return is_postgres && !has_utf16_order; }
 
   ExpressionRules standard() const {
     ExpressionRules rules = *this;

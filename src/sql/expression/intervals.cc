@@ -32,7 +32,7 @@ std::string malformed_interval(std::string_view text) {
 }
 
 NodePtr interval_length_node(const NodePtr& interval) {
-  return map_values(interval, Type::decimal(25, 3),
+  return map_values(interval, interval_length_type(),
                     [](EvalFrame&, const Value& value) { return Value::decimal(interval_length(value)); });
 }
 
@@ -253,6 +253,8 @@ NodePtr read_interval_column(const NodePtr& column, const ExpressionRules& rules
       return checked_interval(frame, interval_of_length(length.as_int()));
     });
   if (rules.calendar_intervals && is_interval_text(column->type())) return to_calendar_interval(column);
+  if (rules.calendar_intervals && !rules.has_millisecond_times && has_interval_texts(column->type()))
+    return convert_elements(column, to_calendar_interval(make_column_node(TypeKind::string, 0)));
   return rules.is_postgres ? in_one_interval_unit(column) : column;
 }
 
@@ -346,8 +348,11 @@ NodePtr bind_interval_cast(std::string_view type, const NodePtr& operand) {
   const Type& from = operand->type();
   if (type == calendar_interval_cast) return to_calendar_interval(operand);
   if (type == interval_length_cast) return interval_length_node(operand);
-  if (type == interval_text_cast)
-    return retyped(postgres_conversion(operand, TypeKind::string, {}), {DatabaseType::Kind::interval});
+  if (type == interval_text_cast) {
+    const NodePtr value = from.is_nested() ? make_column_node(from.element(), 0) : operand;
+    const NodePtr text = postgres_conversion(value, TypeKind::string, {});
+    return retyped(from.is_nested() ? convert_elements(operand, text) : text, {DatabaseType::Kind::interval});
+  }
   if (type == "TIME" && yields_interval(operand)) {
     const Type time = is_coarse_interval(operand) ? TypeKind::time : Type::in_microseconds(TypeKind::time);
     return map_values(operand, time, [time](EvalFrame& frame, const Value& value) {
@@ -364,29 +369,6 @@ NodePtr bind_interval_cast(std::string_view type, const NodePtr& operand) {
                       [](EvalFrame&, const Value& time) { return Value::int64(time.as_int()); });
   if (from.is(TypeKind::string)) return folded_interval(to_calendar_interval(operand), {operand});
   return yields_calendar_interval(operand) ? operand : nullptr;
-}
-
-NodePtr bind_interval_choice(std::string_view function, const Nodes& operands) {
-  if (operands.size() < 2 || !std::ranges::all_of(operands, yields_calendar_interval)) return nullptr;
-  if (function == "GREATEST" || function == "LEAST") {
-    const auto better = function == "LEAST" ? std::strong_ordering::less : std::strong_ordering::greater;
-    return make_node(calendar_interval_type(), [operands, better](EvalFrame& frame) {
-      Value best;
-      for (const NodePtr& operand : operands) {
-        const Value value = operand->evaluate(frame);
-        if (best.is_null() || (!value.is_null() && (interval_length(value) <=> interval_length(best)) == better))
-          best = value;
-      }
-      return best;
-    });
-  }
-  if (function != "NULLIF" || operands.size() != 2) return nullptr;
-  return make_node(calendar_interval_type(), [operands](EvalFrame& frame) {
-    Value value = operands[0]->evaluate(frame);
-    const Value other = operands[1]->evaluate(frame);
-    if (!value.is_null() && !other.is_null() && interval_length(value) == interval_length(other)) value = {};
-    return value;
-  });
 }
 
 }  // namespace highwater::sql

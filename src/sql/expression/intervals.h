@@ -23,7 +23,5 @@ void adapt_interval_arguments(std::string_view aggregate, Nodes& operands);
 // These return null for an expression that needs no calendar interval.
 SqlResult<NodePtr> bind_interval_operator(const Expr& expr, const Nodes& operands, const ExpressionRules& rules);
 NodePtr bind_interval_cast(std::string_view type, const NodePtr& operand);
-// NULLIF, GREATEST and LEAST, which compare lengths and return an operand.
-NodePtr bind_interval_choice(std::string_view function, const Nodes& operands);
 
 }  // namespace highwater::sql

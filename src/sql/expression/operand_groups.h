@@ -53,4 +53,13 @@ NodePtr map_values(const NodePtr& operand, const Type& type, Function conversion
   return error.empty() ? make_constant(type, std::move(value)) : node;
 }
 
+// The same for conversion(value), which returns a Result.
+template <class Function>
+NodePtr convert_values(const NodePtr& operand, const Type& type, Function conversion) {
+  return map_values(operand, type, [conversion](EvalFrame& frame, const Value& value) {
+    Result<Value> result = conversion(value);
+    return result ? frame.charge(std::move(*result)) : frame.fail(result.error().text);
+  });
+}
+
 }  // namespace highwater::sql

@@ -39,7 +39,7 @@ SqlResult<OverFunction> bind_neighbour(const Expr& call, const Scope& scope) {
       HW_ASSIGN(function.arguments.emplace_back(), bind_expression(*cast_to_time_type(value, either.type()), scope));
       continue;
     }
-    if (plain.type() == either.type()) {
+    if (plain.type().has_form_of(either.type())) {
       function.arguments.push_back(plain);
       continue;
     }

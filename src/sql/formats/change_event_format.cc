@@ -177,10 +177,20 @@ DatabaseType captured_type(const DatabaseType& stated, const serde::Schema& writ
   const Type& type = is_array ? column.element() : column;
   if (type.is(TypeKind::integer) && schema.type() == serde::Type::int16) return {Kind::smallint};
   if (!type.is(TypeKind::string)) return stated.kind == Kind::jsonb ? DatabaseType{Kind::opaque} : stated;
-  if (stated.kind == Kind::uuid || schema.name().ends_with(".data.Uuid")) return {Kind::typed_uuid};
+  if (schema.name().ends_with(".data.Uuid")) return {Kind::uuid};
   if (stated.kind == Kind::none && schema.name().ends_with(".data.Json")) return {Kind::json};
   const auto labels = schema.name().ends_with(".data.Enum") ? schema.parameter("allowed") : std::nullopt;
-  return labels ? DatabaseType{.kind = Kind::ordered_enum, .labels = std::string(*labels)} : stated;
+  return labels ? DatabaseType{.kind = Kind::enumeration, .labels = std::string(*labels)} : stated;
+}
+
+// The empty text, which stands for an invalid value, is the first of an ENUM.
+DatabaseType mysql_type(const DatabaseType& stated, const serde::Schema& written) {
+  using Kind = DatabaseType::Kind;
+  if (const auto labels =
+          written && written.name().ends_with(".data.Enum") ? written.parameter("allowed") : std::nullopt)
+    return {.kind = Kind::mysql_enum, .labels = fmt::format(",{}", *labels)};
+  const bool is_set = written && written.name().ends_with(".data.EnumSet");
+  return {is_set || stated.kind == Kind::enumeration ? Kind::mysql_enum : Kind::mysql_text};
 }
 
 Columns with_database_types(Columns columns, const serde::TypedValue& row, std::span<const cdc::ColumnType> stated,
@@ -188,16 +198,18 @@ Columns with_database_types(Columns columns, const serde::TypedValue& row, std::
   const bool has_row = !row.value.is_null() && cdc::has_members(row.value, row.schema);
   for (Column& column : columns) {
     DatabaseType type = stated_type(stated, column.name);
+    serde::Schema written;
     if (const auto index = has_row ? captured_member(row, column.name) : std::nullopt) {
       const cdc::Member member = cdc::member_of(row.value, row.schema, *index);
+      written = member.schema;
       if (!has_whole_milliseconds(member.schema)) column.type = with_microseconds(column.type);
       if (type == DatabaseType()) type = written_type(member, column.type);
       column.type = without_captured_type(column.type);
       if (!is_mysql) type = captured_type(type, member.schema, column.type);
-      if (type.kind == DatabaseType::Kind::ordered_enum) type.name = stated_enum_name(stated, column.name);
+      if (type.kind == DatabaseType::Kind::enumeration) type.name = stated_enum_name(stated, column.name);
     }
     if (type == DatabaseType() && column.type.database_type().is_computable()) continue;
-    if (is_mysql && column.type.is(TypeKind::string)) type = {DatabaseType::Kind::mysql_text};
+    if (is_mysql && column.type.is(TypeKind::string)) type = mysql_type(type, written);
     column.type = column.type.with_database_type(type);
   }
   for (Column& column : columns)

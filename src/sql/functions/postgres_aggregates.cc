@@ -11,10 +11,8 @@
 #include "sql/functions/interval_functions.h"
 #include "sql/functions/postgres_numbers.h"
 #include "sql/functions/standard_aggregates.h"
-#include "sql/types/collation.h"
 #include "sql/types/conversion.h"
 #include "sql/types/database_type.h"
-#include "sql/types/sort_keys.h"
 
 namespace highwater::sql {
 namespace {
@@ -148,7 +146,7 @@ AggregatePtr postgres_aggregate(std::string_view name, std::span<const Type> inp
 
 Type postgres_sum_type(const Type& input, const Type& usual) {
   if (input.is(TypeKind::bigint)) return is_duration(input) ? input : Type::decimal(38, 0);
-  return has_varying_scale(input) ? usual.with_database_type(input.database_type()) : usual;
+  return has_varying_scale(input) || is_money(input) ? usual.with_database_type(input.database_type()) : usual;
 }
 
 AggregatePtr with_full_result_scale(AggregatePtr function) {
@@ -163,11 +161,9 @@ AggregatePtr with_result_collation(AggregatePtr function, const Collation& colla
   return std::make_shared<ConvertedAggregate>(std::move(function), type, [](const Value& value) { return value; });
 }
 
-AggregatePtr with_keyless_result(AggregatePtr function, const Type& type) {
-  const auto conversion = [kind = type.kind(), is_collated = !has_sort_key(type)](const Value& keyed) {
-    return is_collated ? Collator::value_in(keyed, kind) : without_sort_key(keyed);
-  };
-  return std::make_shared<ConvertedAggregate>(std::move(function), type, conversion);
+AggregatePtr with_converted_result(AggregatePtr function, const Type& type,
+                                   std::function<Value(const Value&)> conversion) {
+  return std::make_shared<ConvertedAggregate>(std::move(function), type, std::move(conversion));
 }
 
 AggregatePtr with_interval_result(AggregatePtr function) {

@@ -1,6 +1,7 @@
 // The aggregates that have other types in PostgreSQL. Their state is stored data: see docs/formats/sql.md.
 #pragma once
 
+#include <functional>
 #include <span>
 #include <string_view>
 
@@ -12,12 +13,13 @@ namespace highwater::sql {
 AggregatePtr postgres_aggregate(std::string_view name, std::span<const Type> inputs);
 // `usual` is the type under the standard rules.
 Type postgres_sum_type(const Type& input, const Type& usual);
-// For a function that computes with the milliseconds of an interval.
 // See with_full_scales().
 AggregatePtr with_full_result_scale(AggregatePtr function);
 AggregatePtr with_result_collation(AggregatePtr function, const Collation& collation);
-// For a function that chooses one of the values that with_sort_key() or Collator::keyed() has made of this type.
-AggregatePtr with_keyless_result(AggregatePtr function, const Type& type);
+// `conversion` is not called for NULL.
+AggregatePtr with_converted_result(AggregatePtr function, const Type& type,
+                                   std::function<Value(const Value&)> conversion);
+// For a function that computes with the milliseconds of an interval.
 AggregatePtr with_duration_result(AggregatePtr function);
 // The same with microseconds, as a calendar interval.
 AggregatePtr with_interval_result(AggregatePtr function);

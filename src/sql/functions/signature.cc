@@ -36,6 +36,7 @@ class TypeVariables {
   bool unify(std::string_view pattern, const Type& type) {
     if (pattern == "INTERVAL") return is_interval_type(type);
     if (type.is(TypeKind::null) || pattern == "ANY" || (pattern == "PATH" && type.is(TypeKind::string))) return true;
+    if (pattern.starts_with("JSON") && (is_uuid(type) || is_enum(type) || is_address(type))) return false;
     if (pattern.starts_with("ARRAY<"))
       return type.is(TypeKind::array) && unify(element_pattern(pattern), type.element());
     if (pattern.starts_with("MAP<")) {

@@ -9,6 +9,7 @@
 #include "serde/datetime/calendar.h"
 #include "sql/pgwire/message.h"
 #include "sql/pgwire/values.h"
+#include "sql/types/address.h"
 #include "sql/types/array_text.h"
 #include "sql/types/database_type.h"
 #include "sql/types/microseconds.h"
@@ -111,8 +112,11 @@ Decoded decode_binary_numeric(FieldReader in) {
 
 Decoded decode_binary_string(std::string_view bytes, Oid type) {
   if (type == oids::jsonb) return bytes.starts_with('\1') ? string_value(bytes.substr(1)) : std::nullopt;
-  if (type != oids::uuid) return string_value(bytes);
-  if (bytes.size() != 16) return std::nullopt;
+  if (!has_binary_text(type)) return string_value(bytes);
+  if ((type == oids::inet || type == oids::cidr) && (bytes.size() == 4 + 4 || bytes.size() == 4 + 16))
+    return Value::string(NetworkAddress{std::string(bytes.substr(4)), static_cast<unsigned char>(bytes[1])}.text(
+        type == oids::cidr ? NetworkAddress::Prefix::always : NetworkAddress::Prefix::unless_whole));
+  if (type != oids::uuid || bytes.size() != 16) return std::nullopt;
   std::string text;
   for (const char byte : bytes) text += fmt::format("{:02x}", byte & 0xFF);
   return parse_uuid(text).transform(Value::string);

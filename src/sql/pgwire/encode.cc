@@ -3,12 +3,14 @@
 #include <algorithm>
 #include <bit>
 #include <cmath>
+#include <ranges>
 #include <utility>
 
 #include "common/foundation/base/whole_number.h"
 #include "serde/datetime/calendar.h"
 #include "sql/pgwire/message.h"
 #include "sql/pgwire/values.h"
+#include "sql/types/address.h"
 #include "sql/types/array_text.h"
 #include "sql/types/conversion.h"
 #include "sql/types/database_type.h"
@@ -127,6 +129,45 @@ PgResult<void> encode_binary_uuid(std::string& out, std::string_view text) {
   return {};
 }
 
+// The family, the prefix, whether it is a cidr, and the bytes after their count.
+PgResult<void> encode_binary_address(std::string& out, std::string_view text, Oid type) {
+  const std::optional<NetworkAddress> address = NetworkAddress::parse(text);
+  if (!address) return outdated_type(type);
+  out += address->bytes.size() == 4 ? '\2' : '\3';
+  out += static_cast<char>(address->prefix_bits);
+  out += type == oids::cidr ? '\1' : '\0';
+  (out += static_cast<char>(address->bytes.size())) += address->bytes;
+  return {};
+}
+
+// The text is as in 'it''s':1A,2 'fat'. A position has its weight in the two high bits.
+PgResult<void> encode_binary_tsvector(std::string& out, std::string_view text) {
+  std::string words;
+  std::int64_t count = 0;
+  for (; text.starts_with('\''); ++count) {
+    std::size_t at = 1;
+    for (; at < text.size() && (text[at] != '\'' || text.substr(at).starts_with("''")); ++at) {
+      if (text[at] == '\'' || (text[at] == '\\' && at + 1 < text.size())) ++at;
+      words += text[at];
+    }
+    const std::size_t end = std::min(text.find(' ', at), text.size());
+    const std::string_view positions = text.substr(0, end).substr(std::min(at + 2, end));
+    append_integer(words += '\0', positions.empty() ? 0 : std::ranges::count(positions, ',') + 1, 2);
+    for (const auto part : std::views::split(positions, ',')) {
+      std::string_view position(part);
+      const bool has_weight = !position.empty() && position.back() >= 'A' && position.back() <= 'D';
+      const int weight = has_weight ? 'D' - position.back() : 0;
+      position.remove_suffix(has_weight ? 1 : 0);
+      append_integer(words, (weight * 0x4000) + whole_number<std::uint16_t>(position).value_or(0), 2);
+    }
+    text.remove_prefix(std::min(end + 1, text.size()));
+  }
+  if (!text.empty()) return outdated_type(oids::tsvector);
+  append_integer(out, count, 4);
+  out += words;
+  return {};
+}
+
 PgResult<void> encode_sized(std::string& out, const Value& value, Oid type, Format format, const TimeZone& zone) {
   const std::size_t start = out.size();
   append_integer(out, -1, 4);
@@ -199,6 +240,8 @@ PgResult<void> encode_value(std::string& out, const Value& value, Oid type, Form
   if (type == oids::interval) return encode_interval(out, value, format);
   if (type == oids::int2 && !std::in_range<std::int16_t>(value.as_int())) return outdated_type(type);
   if (type == oids::uuid && format == Format::binary) return encode_binary_uuid(out, value.as_string());
+  if (type == oids::tsvector && format == Format::binary) return encode_binary_tsvector(out, value.as_string());
+  if (scalar->category == 'I' && format == Format::binary) return encode_binary_address(out, value.as_string(), type);
   if (type == oids::jsonb && format == Format::binary) out += '\1';  // the version of the format
   if (type == oids::character && format == Format::binary) {
     out += value.as_string().empty() ? '\0' : value.as_string()[0];

@@ -65,7 +65,7 @@ bool append_sized_value(std::string& out, FieldReader& in, Oid type, Format form
 
 bool append_value(std::string& out, std::string_view bytes, Oid type, Format format, Encoding encoding,
                   Recoding convert) {
-  if (format == Format::text || (kind_of(type) == TypeKind::string && type != oids::uuid))
+  if (format == Format::text || (kind_of(type) == TypeKind::string && !has_binary_text(type)))
     return convert(out, bytes, encoding);
   const PgType* element = find_element(type);
   constexpr std::size_t array_header_bytes = 20;

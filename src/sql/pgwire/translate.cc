@@ -383,7 +383,8 @@ class Translator {
   std::string operand_text(const Constant& constant, bool has_cast) const {
     const std::string text = constant_text(constant.value, constant.type);
     const bool is_compared = is_in_list_ || previous_.is_any({"=", "<>", "!="});
-    const bool keeps_type = constant.type == oids::uuid || (constant.type == oids::int2 && has_cast);
+    const bool keeps_type = constant.type == oids::uuid || constant.type == oids::inet || constant.type == oids::cidr ||
+                            (constant.type == oids::int2 && has_cast);
     return keeps_type && !is_compared ? fmt::format("CAST({} AS {})", text, type_text(constant.type)) : text;
   }
 

@@ -34,6 +34,9 @@ constexpr PgType known_types[] = {
     {oids::name, 1003, "name", "name", 64, 'S', TypeKind::string},
     {oids::jsonb, 3807, "jsonb", "jsonb", -1, 'U', TypeKind::string},
     {oids::uuid, 2951, "uuid", "uuid", 16, 'U', TypeKind::string},
+    {oids::inet, 1041, "inet", "inet", -1, 'I', TypeKind::string},
+    {oids::cidr, 651, "cidr", "cidr", -1, 'I', TypeKind::string},
+    {oids::tsvector, 3643, "tsvector", "tsvector", -1, 'U', TypeKind::string},
     {oids::oid, 1028, "oid", "oid", 4, 'N', TypeKind::bigint},
     {oids::regclass, 2210, "regclass", "regclass", 4, 'N', TypeKind::bigint},
     {oids::regtype, 2211, "regtype", "regtype", 4, 'N', TypeKind::bigint},
@@ -86,14 +89,15 @@ Type scalar_type_of(Oid type) {
   if (type == oids::json) return json_text_type();
   if (type == oids::jsonb) return jsonb_type();
   if (type == oids::uuid) return uuid_type();
+  if (type == oids::inet || type == oids::cidr) return captured_type_named("INET").value_or(Type());
   if (type == oids::interval) return duration_type();
   return type == oids::float4 ? real_type() : kind_of(type);
 }
 
 Oid oid_of(const Type& type) {
   if (is_vector(type)) return type.database_type().oid;
-  if (type.is(TypeKind::array) && !type.element().is_nested()) {
-    const Oid array = find_scalar(oid_of(type.element()))->array;
+  if (is_plain_array(type)) {
+    const Oid array = find_scalar(has_interval_texts(type) ? oids::interval : oid_of(type.element()))->array;
     return array != 0 ? array : oids::text_array;
   }
   if (type.is_nested()) return oids::json;
@@ -104,6 +108,8 @@ Oid oid_of(const Type& type) {
   if (is_real(type)) return oids::float4;
   if (is_json_text(type)) return is_jsonb(type) ? oids::jsonb : oids::json;
   if (is_uuid(type)) return oids::uuid;
+  if (is_address(type)) return is_cidr(type) ? oids::cidr : oids::inet;
+  if (has_kinds(type, TypeKind::string, DatabaseType::Kind::tsvector)) return oids::tsvector;
   if (is_smallint(type)) return oids::int2;
   const PgType* scalar = find_known(type.kind(), &PgType::kind);
   return scalar != nullptr ? scalar->oid : oids::text;

@@ -29,6 +29,11 @@ const PgType* find_element(Oid array);
 // TypeKind::null if the type is not known.
 TypeKind kind_of(Oid type);
 
+// Whether the binary format of its strings is not their text.
+inline bool has_binary_text(Oid type) {
+  return type == oids::uuid || type == oids::inet || type == oids::cidr || type == oids::tsvector;
+}
+
 // With its database type. Not for numeric and arrays.
 Type scalar_type_of(Oid type);
 // An array of scalars is an array. Other nested types are json.

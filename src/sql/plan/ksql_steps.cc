@@ -152,7 +152,7 @@ class KsqlStepBuilder {
     }
     if (!on.right_is_key) HW_TRY(rekey(right, {on.right}));
     const Type& type = step.foreign_key ? step.foreign_key.type() : left.key[0];
-    if (type == right.key[0]) return {};
+    if (type.has_form_of(right.key[0])) return {};
     return invalid(fmt::format("Both sides of a join need the same type, but {} is {} and {} is {}. Use CAST.",
                                to_sql(*on.left), type.text(), to_sql(*on.right), right.key[0].text()),
                    on.left->position);

@@ -21,11 +21,11 @@ SqlResult<Exprs> converted_columns(const BoundQuery& next, const Columns& wanted
   for (const ResultColumn& column : next.analysis.columns) {
     const Type& type = wanted[columns.size()].type;
     HW_ASSIGN(const BoundExpr bound, context.bind(column.expr, *next.input));
-    if (common_type(type, bound.type()) != type)
+    if (!common_type(type, bound.type()).value_or(Type()).has_form_of(type))
       return invalid(fmt::format("Column {} of the recursive query starts as {}, and continues as {}. Use CAST.",
                                  columns.size() + 1, type.text(), bound.type().text()),
                      column.expr->position);
-    HW_ASSIGN(columns.emplace_back(), bound.type() == type ? column.expr : cast_to(column.expr, type));
+    HW_ASSIGN(columns.emplace_back(), bound.type().has_form_of(type) ? column.expr : cast_to(column.expr, type));
   }
   return columns;
 }

@@ -195,9 +195,6 @@ ExprPtr equality_key(const ExprPtr& expr, const RelationNode& input, const Relat
   if (!context.rules.expressions.is_postgres) return expr;
   const Scope scope = context.scope(input.row);
   const SqlResult<BoundExpr> bound = bind_expression(*expr, scope);
-  const auto has_spellings = [](const Type& it) {
-    return is_json_text(it) || is_calendar_interval(it) || (is_text(it) && ignores_spelling(it.collation().name));
-  };
   if (!bound || !has_spellings(bound->type())) return expr;
   return sort_expression(expr, scope).value_or(expr);
 }
@@ -213,7 +210,7 @@ SqlResult<void> check_sortable(const RowNumber& window, const RelationNode& inpu
   }
   for (const SortItem& item : window.order_by) {
     HW_ASSIGN(const BoundExpr bound, context.bind(item.expr, input));
-    if (bound.type().is_nested())
+    if (bound.type().is_nested() && !(context.rules.expressions.orders_arrays() && is_plain_array(bound.type())))
       return invalid(fmt::format("Values of type {} cannot be ordered.", bound.type().text()), item.expr->position);
   }
   return {};

@@ -127,7 +127,7 @@ class JoinBuilder {
       const auto right = context_.bind(join_.right.back(), *right_);
       const auto is_exact = [](const Type& type) { return type.is_numeric() && !type.is(TypeKind::float64); };
       if (left && right && !left->type().is_nested() &&
-          (left->type() == right->type() || (is_exact(left->type()) && is_exact(right->type()))))
+          (left->type().has_form_of(right->type()) || (is_exact(left->type()) && is_exact(right->type()))))
         continue;
       join_.left.pop_back();
       join_.right.pop_back();
@@ -389,11 +389,26 @@ class JoinBuilder {
     return {};
   }
 
-  // The one under which different keys match, or nothing. A stream from elsewhere looks a table's key up as it is.
-  std::string loose_collation(const Type& left, const Type& right) const {
-    const std::string name = prevailing(left.collation(), right.collation()).name;
+  // Replaces the sides of an equality by keys, if different values may match. A stream from elsewhere looks a table's
+  // key up as it is.
+  void use_equality_keys(std::size_t index, const Type& left, const Type& right) {
+    if (context_.rules.layout.has_utf16_order && !is_json_text(left)) return;
+    std::string collation = prevailing(left.collation(), right.collation()).name;
     const bool looks_up = context_.use != QueryUse::pull && !left_->changes && left.collation().name.empty();
-    return is_text(left) && is_text(right) && ignores_spelling(name) && !looks_up ? name : "";
+    const bool has_texts = is_text(left) && is_text(right);
+    const bool is_loose = has_texts && ignores_spelling(collation) && !looks_up;
+    const bool has_addresses = is_address(left) && is_address(right);
+    if (has_texts && !is_loose) {
+      const bool is_unknown = (lacks_collation(left) || lacks_collation(right)) && collation.empty() && !looks_up;
+      if (!is_unknown && !(is_citext(left) && is_citext(right))) return;
+      collation = is_unknown ? "" : byte_collation;
+    } else if (!is_loose && !has_addresses && !(has_spellings(left) && has_spellings(right))) {
+      return;
+    }
+    for (const auto& [key, side] : {std::pair{&join_.left[index], left_}, {&join_.right[index], right_}}) {
+      if (has_texts && !collation.empty()) *key = collated(*key, collation);
+      *key = has_addresses && left != right ? cast_by_name(*key, "INET") : equality_key(*key, *side, context_);
+    }
   }
 
   // Keys match by their bytes.
@@ -413,14 +428,8 @@ class JoinBuilder {
         const auto instant = std::make_shared<TypeName>(TypeName{.name = "TIMESTAMP WITH TIME ZONE"});
         other = make_expr({.kind = ExprKind::cast, .args = {other}, .type = instant, .position = other->position});
       }
-      const std::string collation = loose_collation(left.type(), right.type());
-      if (!collation.empty())
-        for (ExprPtr* key : {&join_.left[i], &join_.right[i]}) *key = collated(*key, collation);
-      if (!collation.empty() || (is_json_text(left.type()) && is_json_text(right.type()))) {
-        join_.left[i] = equality_key(join_.left[i], *left_, context_);
-        join_.right[i] = equality_key(join_.right[i], *right_, context_);
-      }
-      if (left.type() == right.type()) continue;
+      use_equality_keys(i, left.type(), right.type());
+      if (left.type().has_form_of(right.type())) continue;
       const auto type = common_type(left.type(), right.type());
       // As doubles, different keys could become equal. PostgreSQL accepts that.
       if (!type || !type->is_numeric() || (type->is(TypeKind::float64) && !context_.rules.expressions.is_postgres)) {

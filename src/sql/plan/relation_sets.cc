@@ -26,19 +26,19 @@ Type with_common_database_type(const Type& common, const Type& first, const Type
   if (common.is(TypeKind::timestamp) && has(is_instant)) return with_precision_of(instant_type(), common);
   if (common.is(TypeKind::timestamp))
     return with_precision_of(has(is_plain) ? Type(TypeKind::timestamp) : local_time_type(), common);
-  if (common.is(TypeKind::decimal) && has(is_calendar_interval)) return calendar_interval_type();
   if (common.is(TypeKind::bigint) && has(is_duration)) return duration_type();
   if (common.is(TypeKind::float64)) return has(is_plain) ? Type(TypeKind::float64) : real_type();
   return common;
 }
 
 SqlResult<ExprPtr> in_union_type(const ExprPtr& expr, const Type& own, const Type& type, const Rules& rules) {
+  if (is_cidr(own) && own != type && is_address(type)) return cast_by_name(expr, "INET");
   if (is_calendar_interval(type) || is_precise_time(type) || (is_precise_time(own) && type.is(TypeKind::timestamp)))
     return own.database_type() == type.database_type() ? expr : cast_to_time_type(expr, type);
   if (type.has_microseconds())
     return own == type && is_instant(own) == is_instant(type) ? expr : cast_to_time_type(expr, type);
   const bool is_marked = is_instant(type) || is_duration(type) || is_real(type) || is_real(own);
-  if (!rules.expressions.is_postgres || !is_marked) return own == type ? expr : cast_to(expr, type);
+  if (!rules.expressions.is_postgres || !is_marked) return own.has_form_of(type) ? expr : cast_to(expr, type);
   if (own == type && own.database_type() == type.database_type()) return expr;
   const char* name = is_instant(type)    ? "TIMESTAMPTZ"
                      : is_duration(type) ? "INTERVAL"
@@ -101,8 +101,7 @@ SqlResult<std::vector<Type>> union_types(const std::vector<BoundQuery>& branches
 
 // A number gets no limit on its digits, so that it can widen the union's type.
 SqlResult<ExprPtr> quoted_value_as(const ExprPtr& quoted, const Type& type) {
-  if (is_json_text(type)) return cast_by_name(quoted, is_jsonb(type) ? "JSONB" : "JSON");
-  if (is_uuid(type) || is_smallint(type)) return cast_by_name(quoted, is_uuid(type) ? "UUID" : "SMALLINT");
+  if (const std::string_view name = captured_type_name(type); !name.empty()) return cast_by_name(quoted, name);
   if (is_interval_type(type)) return cast_by_name(quoted, "INTERVAL");
   if (is_instant(type) || is_precise_instant(type)) return cast_by_name(quoted, "TIMESTAMPTZ");
   if (is_precise_time(type)) return cast_by_name(quoted, "TIMESTAMP");

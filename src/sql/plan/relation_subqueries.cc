@@ -168,11 +168,12 @@ class SubqueryJoin {
       HW_ASSIGN(const Exprs values, join(partner({value_})));
       return values[0];
     }
-    const bool is_nested = input_->row.type(keys_.size()).is_nested();
-    const ExprPtr one = is_nested ? make_call("ARRAY_AGG", {value_, make_expr({.kind = ExprKind::make_struct})})
-                                  : make_call("MIN", {value_});
+    const bool lacks_order = input_->row.type(keys_.size()).is_nested() ||
+                             !bind_aggregate(*make_call("MIN", {value_}), context_.scope(input_->row));
+    const ExprPtr one = lacks_order ? make_call("ARRAY_AGG", {value_, make_expr({.kind = ExprKind::make_struct})})
+                                    : make_call("MIN", {value_});
     HW_ASSIGN(Exprs results, join_aggregates({one, make_call("COUNT", {})}));
-    if (is_nested)
+    if (lacks_order)
       results[0] = make_operator(ExprKind::subscript, {results[0], make_literal(ExprKind::integer_literal, "1")});
     return make_expr({.kind = ExprKind::single_value, .args = results, .position = written_.position});
   }
@@ -183,10 +184,10 @@ class SubqueryJoin {
     HW_ASSIGN(const BoundExpr left, context_.bind(tested, *rows_));
     HW_ASSIGN(const BoundExpr right, context_.bind(value_, *input_));
     const std::optional<Type> type = common_type(left.type(), right.type());
-    if (type && right.type() != *type) {
+    if (type && !right.type().has_form_of(*type)) {
       HW_ASSIGN(value_, cast_to(value_, *type));
     }
-    return type && left.type() != *type ? cast_to(tested, *type) : tested;
+    return type && !left.type().has_form_of(*type) ? cast_to(tested, *type) : tested;
   }
 
   SqlResult<ExprPtr> compare_with_extremes(const ExprPtr& tested) {

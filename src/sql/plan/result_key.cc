@@ -166,7 +166,10 @@ class ResultKeyChooser {
     const Type& own = bound->type();
     const Column* target = context_.sink != nullptr ? context_.sink->find(column.name) : nullptr;
     const Type wanted = target != nullptr ? target->type : own;
-    if (is_interval_type(own) && (target != nullptr ? is_interval_text(wanted) : is_calendar_interval(own))) {
+    const bool is_new_list = is_plain_array(own) && !context_.rules.layout.has_millisecond_times;
+    const Type& scalar = is_new_list ? own.element() : own;
+    if (is_interval_type(scalar) &&
+        (target != nullptr ? is_interval_text(wanted) || has_interval_texts(wanted) : is_calendar_interval(scalar))) {
       column.expr = cast_by_name(column.expr, interval_text_cast);
     } else if ((is_duration(own) && is_calendar_interval(wanted)) ||
                (own.is(TypeKind::timestamp) && is_precise_time(wanted))) {
@@ -186,7 +189,7 @@ class ResultKeyChooser {
     const Column* target = context_.sink != nullptr ? context_.sink->find(column.name) : nullptr;
     if (target == nullptr || !target->type.is(TypeKind::decimal) || is_calendar_interval(target->type)) return {};
     HW_ASSIGN(const BoundExpr bound, context_.bind(column.expr, *input_));
-    if (!bound.type().is_numeric() || bound.type() == target->type) return {};
+    if (!bound.type().is_numeric() || bound.type().has_form_of(target->type)) return {};
     if (common_type(bound.type(), target->type) == target->type ||
         (is_literal(*column.expr) && evaluate_as(*column.expr, target->type))) {
       HW_ASSIGN(column.expr, cast_to(column.expr, target->type));

@@ -3,16 +3,22 @@
 #include <fmt/core.h>
 
 #include <algorithm>
+#include <map>
+#include <set>
 #include <utility>
 
 #include "sql/plan/event_time.h"
 #include "sql/plan/standard_relations.h"
 #include "sql/types/collation.h"
+#include "sql/types/interval_value.h"
+#include "sql/types/postgres_output.h"
 
 namespace highwater::sql {
 namespace {
 
 enum class Steps : std::uint8_t { ksql, relational };
+
+constexpr std::string_view uses_database_type = "it uses a type or a collation of a database";
 
 Rules ksql_rules(std::string_view cause, const StateLayout& layout) {
   Rules rules{.cause = cause, .keeps_record_keys = true, .layout = layout};
@@ -36,15 +42,23 @@ Rules postgres_rules(std::string_view cause, Steps steps, const StateLayout& lay
   return rules;
 }
 
-// The first source that comes from a database gives the default.
-void take_collation(const Query& query, const Catalog& catalog, Rules& rules) {
+// The first source that comes from a database gives the default collation.
+void take_from_sources(const Query& query, const Catalog& catalog, Rules& rules) {
+  std::string collation;
+  std::map<std::string, Type> enums;
   for (const Relation& relation : named_sources(query)) {
     const SourcePtr source = catalog.find_source(relation.name);
-    if (std::string name = source ? default_collation(source->columns) : ""; !name.empty()) {
-      rules.expressions.collation = std::move(name);
-      return;
+    if (!source) continue;
+    if (collation.empty()) collation = default_collation(source->columns);
+    for (const Column& column : source->columns) {
+      const Type& type = scalar_of(column.type);
+      if (type.database_type().name.empty()) continue;
+      Type& known = enums[swap_case(type.database_type().name)];
+      known = common_type(known, type.with_collation({})).value_or(known);
     }
   }
+  if (!collation.empty()) rules.expressions.collation = std::move(collation);
+  if (!enums.empty()) rules.expressions.enums = std::make_shared<std::map<std::string, Type>>(std::move(enums));
 }
 
 // -- What chooses the dialect. A cause is empty if it does not apply --
@@ -133,10 +147,28 @@ bool combines_rows(const Query& query) {
          !calls_in(expressions_of(query), FunctionKind::aggregate).empty();
 }
 
+// Whether it does more than select a column whose equal values may differ. A stream looks a key up as it is.
+bool uses_spelled_column(const Query& query, const Catalog& catalog, const StateLayout& layout) {
+  if (layout.has_utf16_order) return false;
+  std::set<std::string_view> names;
+  for (const Relation& relation : named_sources(query))
+    if (const SourcePtr source = catalog.find_source(relation.name))
+      for (const Column& column : source->columns)
+        if (has_spellings(column.type) || is_interval_text(column.type)) names.insert(column.name);
+  if (names.empty()) return false;
+  Exprs used = expressions_of(query);
+  for (const SelectItem& item : query.select)
+    if (item.expr && item.expr->kind == ExprKind::column) std::erase(used, item.expr);
+  for (const Join& join : query.joins)
+    if (is_stream(query.from, catalog)) std::erase(used, join.condition);
+  return std::ranges::any_of(columns_in(used), [&](const ExprPtr& column) { return names.contains(column->text); });
+}
+
 // Why ksqlDB's operators cannot run the query.
 std::string_view extension_in(const Query& query, const Catalog& catalog, const Properties& properties, QueryUse use,
                               const StateLayout& layout) {
   if ((use == QueryUse::pull || !query.session_zone.empty()) && combines_rows(query)) return "it combines rows";
+  if (combines_rows(query) && uses_spelled_column(query, catalog, layout)) return uses_database_type;
   if (use == QueryUse::pull && expands_table_rows(query, catalog)) return "it calls a function that returns rows";
   const auto is_system = [&](const Relation& relation) {
     const SourcePtr source = catalog.find_source(relation.name);
@@ -180,10 +212,12 @@ Rules choose_rules(const Query& query, const Catalog& catalog, const Properties&
   const Steps steps = cause.empty() ? Steps::ksql : Steps::relational;
   if (query.had_subquery && cause.empty()) cause = "it has a subquery";
   if (use == QueryUse::pull && cause.empty() && reads_view(query, catalog)) cause = "it reads a view";
+  if (cause.empty() && query.session_zone.empty() && uses_spelled_column(query, catalog, layout))
+    cause = uses_database_type;
   if (!query.session_zone.empty()) cause = "it was sent over PostgreSQL's protocol";
   Rules rules = cause.empty() ? ksql_rules("ksqlDB can run it", layout) : postgres_rules(cause, steps, layout);
   rules.is_view = is_view;
-  take_collation(query, catalog, rules);
+  take_from_sources(query, catalog, rules);
   rules.session_zone = query.session_zone;
   const std::string zone = query.session_zone.empty() && use != QueryUse::pull
                                ? property_or(properties, time_zone_property, "UTC")
@@ -206,7 +240,7 @@ std::optional<Rules> second_choice(const Rules& first, const Query& query, const
   Rules rules = postgres_rules(first.session_zone.empty() ? cause : first.cause, Steps::relational, first.layout);
   rules.session_zone = first.session_zone;
   rules.expressions.zone = first.expressions.zone;
-  take_collation(query, catalog, rules);
+  take_from_sources(query, catalog, rules);
   return rules;
 }
 

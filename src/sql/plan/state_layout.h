@@ -21,7 +21,7 @@ struct StateLayout {
 
   // Keys.
   bool lacks_null_groups = false;
-  bool has_utf16_order = false;        // for text, whatever its collation, and a signed one for bytes
+  bool has_utf16_order = false;        // for text, whatever its collation or type, and a signed one for bytes
   bool has_expiring_windows = false;   // in a view, whose keys therefore begin with a window bound
   bool has_shared_outer_keys = false;  // two rows of a FULL JOIN that have no partners may have one key
 

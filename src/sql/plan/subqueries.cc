@@ -15,7 +15,7 @@ namespace {
 // runs once for each text. Returns the name of the type, or nothing for other types.
 std::string_view type_passed_as_text(const Type& type, const Rules& rules) {
   if (!rules.expressions.is_postgres) return {};
-  if (is_json_text(type)) return is_jsonb(type) ? "JSONB" : "JSON";
+  if (is_json_text(type) || (is_citext(type) && !rules.layout.has_utf16_order)) return captured_type_name(type);
   return is_calendar_interval(type) ? "INTERVAL" : "";
 }
 

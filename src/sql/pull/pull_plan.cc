@@ -35,21 +35,22 @@ Value as_key_value(const Expr& expr, const Type& key, const ExpressionRules& rul
       bind_constant(is_precise_time(key) ? *cast_to_time_type(make_expr(expr), key) : expr, rules);
   if (!bound || bound->constant()->is_null()) return {};
   const Type& type = bound->type();
-  // Equal intervals may have different parts.
-  if (is_calendar_interval(key) || is_interval_text(key) || is_calendar_interval(type)) return {};
+  const bool is_exact = type.collation().origin == Collation::Origin::clause && is_text(key) && !is_citext(key);
+  // Equal values may have different texts or parts.
+  if ((has_spellings(key) && !is_exact) || has_spellings(type) || is_interval_text(key) || is_address(key)) return {};
   if (rules.is_postgres) {
     if (key.is_temporal() && expr.kind == ExprKind::string_literal)
       return parse_postgres_time(expr.text, key, rules.zone).value_or(Value());
     // These are converted before they are compared.
     const bool changes_zone = is_instant(key) ? is_local_time(type) : is_local_time(key) && is_instant(type);
-    if (is_json_text(key) || is_json_text(type) || ignores_spelling(prevailing(key.collation(), type.collation()).name))
-      return {};
+    if (ignores_spelling(prevailing(key.collation(), type.collation()).name)) return {};
     if (is_real(key) || is_captured_duration(key) || (changes_zone && rules.zone.id() != "UTC")) return {};
   }
   const Value value = canonical_value(*bound->constant(), key.database_type());
   const bool is_rounded =
       type.is(TypeKind::float64) && (key.is(TypeKind::decimal) || std::abs(value.as_double()) > max_exact_double);
-  const bool is_unique = common_type(key, type) == key || (key.is_numeric() && type.is_numeric() && !is_rounded) ||
+  const bool is_unique = common_type(key, type).value_or(Type()).has_form_of(key) ||
+                         (key.is_numeric() && type.is_numeric() && !is_rounded) ||
                          (key.is_temporal() && type.is(TypeKind::string));
   if (!is_unique || !can_cast(type, key)) return {};
   return convert(value, type, key, Conversion::cast).value_or(Value());

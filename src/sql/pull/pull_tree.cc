@@ -7,7 +7,6 @@
 #include <utility>
 
 #include "sql/types/collation.h"
-#include "sql/types/sort_keys.h"
 
 namespace highwater::sql {
 namespace {
@@ -151,7 +150,7 @@ class PullTreeBuilder {
         if (op != "=" || column->kind != ExprKind::column) continue;
         const SqlResult<BoundExpr> value = bind_expression(*other, context_.scope(Layout()));
         const Type type = row.find(*column).value_or(Slot()).type;
-        if (has_sort_key(type) || is_uuid(type)) continue;  // the comparison converts its operands
+        if (type.is_own_type()) continue;  // the comparison converts its operands
         if (value && ignores_spelling(prevailing(type.collation(), value->type().collation()).name)) continue;
         if (value && (is_whole(type) ? is_whole(value->type()) : type.is(TypeKind::string) && type == value->type()))
           return {column, *value};

@@ -198,10 +198,4 @@ std::vector<ConnectorGap> CaptureReports::gaps_of(const std::string& topic, Inst
   return gaps;
 }
 
-bool CaptureReports::is_linguistic(const std::string& topic, std::string_view column) const {
-  const std::vector<const Connector*> writers = writers_of(topic);
-  const auto latest = std::ranges::max_element(writers, {}, &Connector::timestamp_ms);
-  return latest != writers.end() && (*latest)->outputs.collations.is_linguistic(topic, column);
-}
-
 }  // namespace highwater::sql

@@ -55,7 +55,6 @@ class CaptureReports {
   std::vector<ConnectorGap> gaps_of(const std::string& topic, Instant now) const;
   // Whether a worker still reports on one of the topic's connectors.
   bool is_attended(const std::string& topic, Instant now) const;
-  bool is_linguistic(const std::string& topic, std::string_view column) const;
 
  private:
   struct Connector {

@@ -82,7 +82,7 @@ bool stands_for(const Type& declared, WrittenType written) {
   const bool is_time = declared.is(TypeKind::timestamp) || is_precise_time(declared);
   const bool is_text = declared.is(TypeKind::string) && !is_time;
   const bool is_integer = declared.is(TypeKind::integer) || declared.is(TypeKind::bigint);
-  const bool may_be_any = kind == Kind::unknown || kind == Kind::mysql_text;
+  const bool may_be_any = kind == Kind::unknown || kind == Kind::mysql_text || kind == Kind::mysql_enum;
   switch (written) {
     case WrittenType::other:
       return declared.is_nested() || declared.is(TypeKind::bytes) || kind == Kind::interval;
@@ -95,11 +95,11 @@ bool stands_for(const Type& declared, WrittenType written) {
     case WrittenType::floating:
       return declared.is(TypeKind::float64);
     case WrittenType::text:
-      return is_text && !is_captured_type(declared);
+      return is_text && !is_enum(declared) && !is_uuid(declared) && !is_json_text(declared);
     case WrittenType::enumeration:
-      return is_text && (may_be_any || is_enum(declared) || kind == Kind::enumeration);
+      return is_text && (may_be_any || is_enum(declared));
     case WrittenType::uuid:
-      return is_text && (may_be_any || is_uuid(declared) || kind == Kind::uuid);
+      return is_text && (may_be_any || is_uuid(declared));
     case WrittenType::json:
       return is_text && (may_be_any || is_json_text(declared) || kind == Kind::opaque);
     case WrittenType::date:
@@ -118,7 +118,7 @@ bool stands_for(const Type& declared, WrittenType written) {
   return true;
 }
 
-bool has_enum(const Source& table) { return std::ranges::any_of(table.columns, is_enum, &Column::type); }
+bool has_enum(const Source& table) { return std::ranges::any_of(table.columns, has_labels, &Column::type); }
 
 // Unlike describe_extent(), it gives up soon, so that absent brokers do not delay the server's stop.
 SqlResult<TopicExtent> offsets_to_sample(Clients& clients, const std::string& topic) {
@@ -159,12 +159,6 @@ const CaptureTypeWatch::History* CaptureTypeWatch::history_of(const std::string&
   if (columns == histories_.end()) return nullptr;
   const auto found = columns->second.find(upper_case(column));
   return found == columns->second.end() ? nullptr : &found->second;
-}
-
-bool CaptureTypeWatch::has_changed(const std::string& topic, const std::string& column) const {
-  const MutexLock lock(mutex_);
-  const History* history = history_of(topic, column);
-  return history != nullptr && history->seen.size() > 1;
 }
 
 std::string_view CaptureTypeWatch::new_type_of(const std::string& topic, const Column& column) const {

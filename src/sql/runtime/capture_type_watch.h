@@ -26,8 +26,6 @@ class CaptureTypeWatch {
                    Logger log);
 
   void stop();
-  // Whether the events have shown several types for the column.
-  bool has_changed(const std::string& topic, const std::string& column) const;
   // The name of the present type, if earlier events had the column's type and the last ones do not; otherwise nothing.
   std::string_view new_type_of(const std::string& topic, const Column& column) const;
 

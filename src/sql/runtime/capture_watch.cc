@@ -109,12 +109,6 @@ std::vector<ConnectorGap> CaptureWatch::gaps_of(const std::string& topic) const 
   return gaps;
 }
 
-bool CaptureWatch::is_linguistic(const std::string& topic, std::string_view column) const {
-  const MutexLock lock(mutex_);
-  const CaptureReports* reports = reports_on(topic);
-  return reports != nullptr && reports->is_linguistic(topic, column);
-}
-
 // -- For statements --
 
 void CaptureWatch::await_pass(Instant deadline) {

@@ -33,8 +33,6 @@ class CaptureWatch {
   bool is_loaded() const;
   std::optional<CaptureTrouble> trouble_of(const std::string& topic) const;
   std::vector<ConnectorGap> gaps_of(const std::string& topic) const;
-  // Whether the database is known to order the column's text by a language's rules.
-  bool is_linguistic(const std::string& topic, std::string_view column) const;
 
   // For a statement about a captured table. Returns why its readers would not be warned, or nothing. `user` is not
   // null if rights may be limited to a prefix, and creates the status topic there. Blocks for a few seconds at most.

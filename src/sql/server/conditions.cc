@@ -8,8 +8,10 @@
 #include <utility>
 
 #include "common/io/linux/wait.h"
+#include "serde/cdc/capture_status.h"
 #include "serde/datetime/calendar.h"
 #include "sql/engine/compatibility.h"
+#include "sql/formats/change_event_format.h"
 #include "sql/plan/name_scope.h"
 
 namespace highwater::sql {
@@ -24,15 +26,26 @@ constexpr int max_followed_views = 6;
 
 using ColumnNames = AnswerCheck::ColumnNames;
 
-ColumnNames named_columns(const Query* select) {
+// Returns false if the query may also read columns that it does not name.
+bool add_named_columns(const Query& query, std::set<std::string>& names, std::set<std::string>& aliases) {
   const auto is_star = [](const SelectItem& item) { return item.kind == SelectItem::Kind::all_columns; };
-  if (select == nullptr || has_subquery(*select) || !select->joins.empty() ||
-      std::ranges::any_of(select->select, is_star))
-    return std::nullopt;
-  std::set<std::string> names;
-  for (const ExprPtr& column : columns_in(expressions_of(*select))) names.insert(column->text);
+  const auto is_plain = [&](const Relation& it) {
+    aliases.insert(it.alias);
+    return !it.is_source() || it.column_names.empty();
+  };
+  for (const ExprPtr& column : columns_in(own_expressions(query))) names.insert(column->text);
+  for (const Join& join : query.joins) names.insert(join.using_columns.begin(), join.using_columns.end());
+  return query.with.empty() && std::ranges::none_of(query.select, is_star) && is_plain(query.from) &&
+         std::ranges::all_of(query.joins, is_plain, &Join::right) &&
+         std::ranges::all_of(inputs_of(query), [&](const Query* it) { return add_named_columns(*it, names, aliases); });
+}
+
+ColumnNames named_columns(const Query* select) {
+  std::set<std::string> names, aliases;
+  if (select == nullptr || !add_named_columns(*select, names, aliases)) return std::nullopt;
   // The name of a table stands for its whole row.
-  return names.contains(select->from.alias) ? std::nullopt : std::optional(std::move(names));
+  const bool has_row = std::ranges::any_of(aliases, [&](const std::string& it) { return names.contains(it); });
+  return has_row ? std::nullopt : std::optional(std::move(names));
 }
 
 // Those of a source that decide the rows of the plan's result, and the values of its `wanted` columns.
@@ -229,6 +242,7 @@ void AnswerCheck::add_gaps(const Source& table, const PersistentQuery* reader, c
                            Findings& found) const {
   // A stream claims no more than the events that its topic has.
   if (table.kind != SourceKind::table || table.derived) return;
+  add_lost_columns(table, reader, found);
   const std::vector<ConnectorGap> gaps = session_.backend.captures.gaps_of(table.topic);
   if (gaps.empty()) return;
   ColumnNames columns = table.has_envelope ? columns_used(table, reader, 0) : std::nullopt;
@@ -254,6 +268,29 @@ void AnswerCheck::add_gaps(const Source& table, const PersistentQuery* reader, c
     const bool is_stopped = trouble && (trouble->is_unattended() || trouble->state >= cdc::CaptureState::paused);
     found.push_back(
         {Finding::Kind::partial, std::move(text), is_stopped ? Finding::Wait::may_help : Finding::Wait::helps});
+  }
+}
+
+// The columns whose values are not the database's.
+void AnswerCheck::add_lost_columns(const Source& table, const PersistentQuery* reader, Findings& found) const {
+  if (!table.has_envelope || skips_errors(table)) return;
+  for (const Column& column : table.columns) {
+    const std::string_view type = session_.backend.captured_types.new_type_of(table.topic, column);
+    if (type.empty() && !is_interval_length(column.type)) continue;
+    if (const ColumnNames used = columns_used(table, reader, 0); used && !used->contains(column.name)) continue;
+    const bool is_named = require(*session_.user, api::AclOperation::read, table.topic).has_value();
+    const std::string name =
+        is_named ? quote_identifier(table.name) + "." + quote_identifier(column.name) : "an upstream column";
+    std::string text =
+        type.empty()
+            ? fmt::format("The events of {} have the lengths of intervals, without their months and days. {}.", name,
+                          cdc::exact_intervals_remedy)
+            : fmt::format(
+                  "The database has changed {} to {}. Drop the table and its views, and create them again with the "
+                  "new type.",
+                  name, is_named ? type : "another type");
+    if (is_named) text += " To answer with these values instead, run: " + skip_statement(table);
+    found.push_back({Finding::Kind::wrong, std::move(text)});
   }
 }
 
@@ -404,13 +441,6 @@ std::vector<std::string> capture_warnings(const Session& session, const Statemen
     warnings.push_back(session.backend.captures.ensure_reports(
         topic, session.backend.context.requires_login() ? session.clients.get() : nullptr));
   return warnings;
-}
-
-std::string notice_name(std::string name) {
-  constexpr std::size_t max_bytes = 200;
-  name.resize(std::min(name.size(), max_bytes));
-  std::ranges::replace_if(name, [](char letter) { return letter < ' ' || letter > '~'; }, '?');
-  return name;
 }
 
 }  // namespace highwater::sql

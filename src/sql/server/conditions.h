@@ -58,6 +58,7 @@ class AnswerCheck {
   void add_faults(const PersistentQuery& query, const Faults& faults, Findings& found) const;
   ColumnNames columns_used(const Source& source, const PersistentQuery* reader, int depth) const;
   void add_gaps(const Source& table, const PersistentQuery* reader, const Faults* faults, Findings& found) const;
+  void add_lost_columns(const Source& table, const PersistentQuery* reader, Findings& found) const;
   void add_trouble(const Source& input, Findings& found) const;
   bool skips_errors(const Source& source) const;
   std::string subject(const PersistentQuery& query) const;
@@ -78,7 +79,5 @@ std::vector<SourcePtr> sources_of(const Plan& plan);
 // After a CREATE: for each captured table that it defines or reads, why no answer will show its connector's condition.
 // Blocks.
 std::vector<std::string> capture_warnings(const Session& session, const Statement& statement);
-// A notice is an HTTP header, so other characters than printable ASCII become question marks.
-std::string notice_name(std::string name);
 
 }  // namespace highwater::sql

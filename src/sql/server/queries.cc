@@ -292,8 +292,6 @@ class QueryRequest {
     if (std::ranges::any_of(stores, forgets_windows))
       add("Windows older than their grace period have expired from this table. RETENTION in its WINDOW clause keeps "
           "them longer.");
-    const std::string difference = backend_.text_warnings.of(session_, *statement_.query);
-    if (!difference.empty()) add(difference);
     std::ranges::for_each(warnings, add);
     http::Headers headers;
     if (const std::string text = join_sentences(condition_, remarks_); !text.empty())

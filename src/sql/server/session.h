@@ -16,7 +16,6 @@
 #include "sql/server/rights.h"
 #include "sql/server/stalls.h"
 #include "sql/server/streamed_results.h"
-#include "sql/server/text_warnings.h"
 #include "sql/syntax/parser.h"
 
 namespace highwater::sql {
@@ -46,7 +45,6 @@ struct Backend {
   CaptureWatch captures{settings, commands, queries, own_clients,
                         [this](const std::string& topic, Coverage coverage) { answers.refill(topic, coverage); }};
   CaptureTypeWatch captured_types{settings, commands, queries, own_clients, context.log()};
-  TextWarnings text_warnings;
   Stalls stalls;
   OpenQueries open_queries;
   StateBudget push_state;

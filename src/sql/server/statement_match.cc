@@ -48,7 +48,7 @@ bool is_declared_as(const Source& source, const Statement& statement, const Cata
   return columns && normalized(source.statement) == normalized(statement.text) &&
          std::ranges::all_of(*columns, [&](const Column& column) {
            const Column* stored = source.find(column.name);
-           return stored != nullptr && with_milliseconds(stored->type) == with_milliseconds(column.type);
+           return stored != nullptr && with_milliseconds(stored->type).has_form_of(with_milliseconds(column.type));
          });
 }
 

@@ -17,6 +17,7 @@
 #include <type_traits>
 
 #include "common/foundation/base/utf8.h"
+#include "sql/types/interval_value.h"
 
 namespace highwater::sql {
 namespace {
@@ -130,6 +131,10 @@ std::uint32_t capital_of(std::uint32_t point) {
   return static_cast<std::uint32_t>(u_toupper(static_cast<UChar32>(point)));
 }
 
+std::uint32_t small_letter_of(std::uint32_t point) {
+  return static_cast<std::uint32_t>(u_tolower(static_cast<UChar32>(point)));
+}
+
 // Symbols above U+FFFF differ in the Unicode Collation Algorithm.
 std::uint32_t base_letter(std::uint32_t point) { return point > 0xFFFF ? point : general_weight(point); }
 
@@ -155,7 +160,7 @@ void flip_signs(std::string& bytes) {
 bool is_text(const Type& type) {
   using enum DatabaseType::Kind;
   const DatabaseType::Kind kind = type.database_type().kind;
-  return type.is(TypeKind::string) && (kind <= padded || kind == caseless || kind == mysql_text);
+  return type.is(TypeKind::string) && (kind <= padded || kind == citext || kind == mysql_text || kind == mysql_enum);
 }
 
 // As in MySQL, a binary collation wins a tie. PostgreSQL refuses one.
@@ -167,6 +172,19 @@ Collation prevailing(const Collation& left, const Collation& right) {
 bool ignores_spelling(std::string_view collation) {
   return !collation.empty() && !compares_bytes(collation) &&
          (collation.ends_with(loose_icu_suffix) || is_mysql_collation(collation));
+}
+
+bool lacks_collation(const Type& type) {
+  const DatabaseType::Kind kind = type.database_type().kind;
+  return (kind == DatabaseType::Kind::mysql_text || kind == DatabaseType::Kind::mysql_enum) && is_text(type) &&
+         (type.collation().name.empty() || type.collation().origin == Collation::Origin::database);
+}
+
+bool has_spellings(const Type& type) {
+  const Type& scalar = scalar_of(type);
+  if (is_mysql_enum(scalar)) return false;
+  return is_json_text(scalar) || is_calendar_interval(scalar) || is_citext(scalar) || lacks_collation(scalar) ||
+         (is_text(scalar) && ignores_spelling(scalar.collation().name));
 }
 
 std::string collation_library_versions() {
@@ -239,6 +257,17 @@ Result<Collator> Collator::of_mysql(std::string_view name) {
     if (levels != "as_cs") collator.fold_ = of_characters(ignores_accents ? base_letter : capital_of);
     collator.uses_library_ = true;
   }
+  return collator;
+}
+
+Collator Collator::without_case() const {
+  Collator collator = *this;
+  collator.is_deterministic_ = false;
+  collator.fold_ = of_characters(small_letter_of);
+  collator.weigh_ = [exact = *this, lower = collator.fold_](std::string_view text) {
+    const std::string small = lower(text);
+    return exact.weights_of(small) + '\0' + small;
+  };
   return collator;
 }
 

@@ -21,6 +21,10 @@ inline bool has_text(const Type& type) { return is_text(type.is(TypeKind::array)
 Collation prevailing(const Collation& left, const Collation& right);
 // Whether different strings may be equal.
 bool ignores_spelling(std::string_view collation);
+// Text whose equality depends on a collation that nothing has named.
+bool lacks_collation(const Type& type);
+// Whether different values of a column with this type may be equal.
+bool has_spellings(const Type& type);
 // Keys of other versions may differ.
 std::string collation_library_versions();
 
@@ -35,6 +39,8 @@ class Collator {
 
   // Fails for a collation that this process cannot reproduce.
   static Result<Collator> open(std::string_view name);
+  // For a citext, which is compared in lower case.
+  Collator without_case() const;
 
   // BYTES that compare_values() orders and equates as the collation does the value. That is a STRING or, under `C`,
   // BYTES.

@@ -3,8 +3,8 @@
 #include <fmt/core.h>
 
 #include <algorithm>
-#include <array>
-#include <cctype>
+#include <span>
+#include <utility>
 
 #include "common/foundation/base/text.h"
 #include "common/foundation/base/whole_number.h"
@@ -12,98 +12,92 @@
 namespace highwater::sql {
 namespace {
 
-constexpr auto database_type_names = std::to_array<std::string_view>({"",
-                                                                      "unknown",
-                                                                      "char",
-                                                                      "uuid",
-                                                                      "citext",
-                                                                      "enum",
-                                                                      "money",
-                                                                      "interval",
-                                                                      "opaque",
-                                                                      "mysql",
-                                                                      "interval with days and months",
-                                                                      "timestamptz in microseconds",
-                                                                      "timestamp in microseconds",
-                                                                      "timestamp with time zone",
-                                                                      "timestamp without time zone",
-                                                                      "interval in milliseconds",
-                                                                      "single precision",
-                                                                      "numeric without scale",
-                                                                      "json text",
-                                                                      "binary json",
-                                                                      "typed uuid",
-                                                                      "smallint"});
-constexpr std::string_view ordered_enum_prefix = "enum of ";
-constexpr std::string_view named_enum_prefix = "enum:";  // then NAME of LABELS
-constexpr std::uint32_t max_padded_length = 10 << 20;    // PostgreSQL's
+using NamedKind = std::pair<std::string_view, DatabaseType::Kind>;
 
-// PostgreSQL also reads upper case, braces and other places of the hyphens.
-Value canonical_uuid(const Value& value) {
-  std::string text;
-  for (const char letter : value.as_string())
-    if (letter != '-' && letter != '{' && letter != '}')
-      text += static_cast<char>(std::tolower(static_cast<unsigned char>(letter)));
-  if (text.size() != 32) return value;
-  for (const std::size_t at : {8U, 13U, 18U, 23U}) text.insert(at, 1, '-');
-  return Value::string(text);
+// Commands have the first name of a kind.
+constexpr NamedKind database_type_names[] = {{"", DatabaseType::Kind::none},
+                                             {"unknown", DatabaseType::Kind::unknown},
+                                             {"interval", DatabaseType::Kind::interval},
+                                             {"mysql", DatabaseType::Kind::mysql_text},
+                                             {"nondeterministic", DatabaseType::Kind::mysql_text},
+                                             {"mysql enum", DatabaseType::Kind::mysql_enum},
+                                             {"timestamptz in microseconds", DatabaseType::Kind::precise_instant},
+                                             {"timestamp in microseconds", DatabaseType::Kind::precise_local_time},
+                                             {"timestamp with time zone", DatabaseType::Kind::instant},
+                                             {"timestamp without time zone", DatabaseType::Kind::local_time},
+                                             {"interval in milliseconds", DatabaseType::Kind::duration},
+                                             {"single precision", DatabaseType::Kind::real},
+                                             {"numeric without scale", DatabaseType::Kind::varying_scale},
+                                             {"money", DatabaseType::Kind::money},
+                                             {"smallint", DatabaseType::Kind::smallint},
+                                             {"interval with days and months", DatabaseType::Kind::calendar_interval},
+                                             {"json text", DatabaseType::Kind::json},
+                                             {"jsonb", DatabaseType::Kind::jsonb},
+                                             {"binary json", DatabaseType::Kind::jsonb},
+                                             {"uuid", DatabaseType::Kind::uuid},
+                                             {"typed uuid", DatabaseType::Kind::uuid},
+                                             {"enum", DatabaseType::Kind::enumeration},
+                                             {"citext", DatabaseType::Kind::citext},
+                                             {"inet", DatabaseType::Kind::inet},
+                                             {"cidr", DatabaseType::Kind::cidr},
+                                             {"tsvector", DatabaseType::Kind::tsvector},
+                                             {"opaque", DatabaseType::Kind::opaque}};
+constexpr NamedKind captured_type_names[] = {
+    {"JSON", DatabaseType::Kind::json},        {"JSONB", DatabaseType::Kind::jsonb}, {"UUID", DatabaseType::Kind::uuid},
+    {"CITEXT", DatabaseType::Kind::citext},    {"INET", DatabaseType::Kind::inet},   {"CIDR", DatabaseType::Kind::cidr},
+    {"SMALLINT", DatabaseType::Kind::smallint}};
+constexpr std::string_view named_enum_prefix = "enum:";
+constexpr std::string_view labels_prefix = " of ";
+constexpr std::uint32_t max_padded_length = 10 << 20;  // PostgreSQL's
+
+std::string_view name_among(std::span<const NamedKind> names, DatabaseType::Kind kind) {
+  const auto found = std::ranges::find(names, kind, &NamedKind::second);
+  return found == names.end() ? "" : found->first;
 }
 
 }  // namespace
 
 DatabaseType parse_database_type(std::string_view name) {
-  using Kind = DatabaseType::Kind;
   if (constexpr std::string_view opening = "char("; name.starts_with(opening) && name.ends_with(')')) {
     const auto length = whole_number<std::uint32_t>(name.substr(opening.size(), name.size() - opening.size() - 1));
-    return {Kind::padded, std::min(length.value_or(0), max_padded_length)};
+    return {DatabaseType::Kind::padded, std::min(length.value_or(0), max_padded_length)};
   }
-  if (name.starts_with(ordered_enum_prefix))
-    return {.kind = Kind::ordered_enum, .labels = std::string(name.substr(ordered_enum_prefix.size()))};
-  if (const std::size_t end = name.find(" of "); name.starts_with(named_enum_prefix) && end != std::string_view::npos)
-    return {.kind = Kind::ordered_enum,
-            .labels = std::string(name.substr(end + 4)),
-            .name = std::string(name.substr(0, end).substr(named_enum_prefix.size()))};
-  if (name == "jsonb") return {Kind::jsonb};
-  if (name == "nondeterministic") return {Kind::caseless};
-  const auto* found = std::ranges::find(database_type_names, name);
-  return {found == database_type_names.end() ? Kind::opaque : static_cast<Kind>(found - database_type_names.begin())};
+  DatabaseType type;
+  if (const std::size_t end = name.find(labels_prefix); end != std::string_view::npos) {
+    type.labels = name.substr(end + labels_prefix.size());
+    name = name.substr(0, end);
+  }
+  if (name.starts_with(named_enum_prefix)) type.name = std::exchange(name, "enum").substr(named_enum_prefix.size());
+  const auto* found = std::ranges::find(database_type_names, name, &NamedKind::first);
+  type.kind = found == std::end(database_type_names) ? DatabaseType::Kind::opaque : found->second;
+  return type;
 }
 
 std::string database_type_name(const DatabaseType& type) {
-  if (!type.name.empty()) return fmt::format("{}{} of {}", named_enum_prefix, type.name, type.labels);
-  if (type.kind == DatabaseType::Kind::ordered_enum) return std::string(ordered_enum_prefix) + type.labels;
   if (type.kind == DatabaseType::Kind::padded) return fmt::format("char({})", type.length);
-  if (type.kind >= DatabaseType::Kind::system) return {};
-  return std::string(database_type_names[static_cast<std::size_t>(type.kind)]);
-}
-
-bool is_captured_type(const Type& type) {
-  if (type.is(TypeKind::array)) return is_captured_type(type.element());
-  return is_json_text(type) || is_uuid(type) || is_smallint(type) || is_enum(type);
+  return fmt::format("{}{}{}{}", type.name.empty() ? name_among(database_type_names, type.kind) : named_enum_prefix,
+                     type.name, type.labels.empty() ? "" : labels_prefix, type.labels);
 }
 
 Type without_captured_type(const Type& type) {
-  using Kind = DatabaseType::Kind;
   if (!is_captured_type(type)) return type;
-  if (type.is(TypeKind::array)) {
-    const Type element = without_captured_type(type.element());
-    return Type::array(element.with_database_type({})).with_database_type(element.database_type());
-  }
-  if (is_jsonb(type)) return type.with_database_type({Kind::opaque});
-  return type.with_database_type({is_uuid(type) ? Kind::uuid : is_enum(type) ? Kind::enumeration : Kind::none});
+  if (!type.is(TypeKind::array)) return type.with_database_type({});
+  return Type::array(without_captured_type(type.element())).with_collation(type.collation());
 }
 
-Type common_captured_type(const Type& left, const Type& right) {
-  if (left.is(TypeKind::array)) return Type::array(common_captured_type(left.element(), right.element()));
-  // Labels are only ever added.
-  if (is_enum(left) && is_enum(right))
-    return left.database_type().labels.size() < right.database_type().labels.size() ? right : left;
-  return left.database_type() == right.database_type() ? left : left.with_database_type({});
+std::optional<Type> captured_type_named(std::string_view name) {
+  const auto* found = std::ranges::find(captured_type_names, name, &NamedKind::first);
+  if (found == std::end(captured_type_names)) return std::nullopt;
+  return name == "SMALLINT" ? smallint_type() : Type(TypeKind::string).with_database_type({found->second});
+}
+
+std::string_view captured_type_name(const Type& type) {
+  return type.is_nested() ? "" : name_among(captured_type_names, type.database_type().kind);
 }
 
 Type json_text_type() { return Type(TypeKind::string).with_database_type({DatabaseType::Kind::json}); }
 Type jsonb_type() { return Type(TypeKind::string).with_database_type({DatabaseType::Kind::jsonb}); }
-Type uuid_type() { return Type(TypeKind::string).with_database_type({DatabaseType::Kind::typed_uuid}); }
+Type uuid_type() { return Type(TypeKind::string).with_database_type({DatabaseType::Kind::uuid}); }
 Type smallint_type() { return Type(TypeKind::integer).with_database_type({DatabaseType::Kind::smallint}); }
 Type instant_type() { return Type(TypeKind::timestamp).with_database_type({DatabaseType::Kind::instant}); }
 Type local_time_type() { return Type(TypeKind::timestamp).with_database_type({DatabaseType::Kind::local_time}); }
@@ -131,7 +125,6 @@ Value with_full_scales(Value value, const Type& type) {
 }
 
 Value canonical_value(const Value& value, const DatabaseType& type) {
-  if (type.kind == DatabaseType::Kind::typed_uuid) return canonical_value(value, {DatabaseType::Kind::uuid});
   if (type.kind != DatabaseType::Kind::padded && type.kind != DatabaseType::Kind::uuid) return value;
   if (value.type() == serde::Type::array) {
     std::vector<Value> items;
@@ -139,7 +132,8 @@ Value canonical_value(const Value& value, const DatabaseType& type) {
     return Value::array(std::move(items));
   }
   if (value.type() != serde::Type::string) return value;
-  if (type.kind == DatabaseType::Kind::uuid) return canonical_uuid(value);
+  if (type.kind == DatabaseType::Kind::uuid)
+    return parse_uuid(value.as_string()).transform(Value::string).value_or(value);
   const std::string_view text = value.as_string();
   return text.ends_with(' ') ? Value::string(text.substr(0, text.find_last_not_of(' ') + 1)) : value;
 }

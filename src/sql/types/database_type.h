@@ -35,15 +35,40 @@ inline bool is_jsonb(const Type& type) { return has_kinds(type, TypeKind::string
 inline bool is_json_text(const Type& type) {
   return is_jsonb(type) || has_kinds(type, TypeKind::string, DatabaseType::Kind::json);
 }
-inline bool is_uuid(const Type& type) { return has_kinds(type, TypeKind::string, DatabaseType::Kind::typed_uuid); }
+inline bool is_uuid(const Type& type) { return has_kinds(type, TypeKind::string, DatabaseType::Kind::uuid); }
 inline bool is_smallint(const Type& type) { return has_kinds(type, TypeKind::integer, DatabaseType::Kind::smallint); }
-inline bool is_enum(const Type& type) { return has_kinds(type, TypeKind::string, DatabaseType::Kind::ordered_enum); }
-// One of these five, or an array of them.
-bool is_captured_type(const Type& type);
-// What stands for such a type outside PostgreSQL's rules, and in state with text types. Any other stays as it is.
+inline bool is_money(const Type& type) { return has_kinds(type, TypeKind::decimal, DatabaseType::Kind::money); }
+inline bool is_enum(const Type& type) { return has_kinds(type, TypeKind::string, DatabaseType::Kind::enumeration); }
+inline bool is_mysql_enum(const Type& type) {
+  return has_kinds(type, TypeKind::string, DatabaseType::Kind::mysql_enum);
+}
+// An enum of either database whose order is known.
+inline bool has_labels(const Type& type) { return type.is(TypeKind::string) && !type.database_type().labels.empty(); }
+inline bool is_citext(const Type& type) { return has_kinds(type, TypeKind::string, DatabaseType::Kind::citext); }
+inline bool is_cidr(const Type& type) { return has_kinds(type, TypeKind::string, DatabaseType::Kind::cidr); }
+inline bool is_address(const Type& type) {
+  return is_cidr(type) || has_kinds(type, TypeKind::string, DatabaseType::Kind::inet);
+}
+// Only its text is known. Two values from the database are taken as equal if that is.
+inline bool is_opaque(const Type& type) {
+  return type.is(TypeKind::string) && type.database_type().kind >= DatabaseType::Kind::tsvector;
+}
+
+inline bool is_plain_array(const Type& type) { return type.is(TypeKind::array) && !type.element().is_nested(); }
+// The type itself, or that of an array's elements.
+inline const Type& scalar_of(const Type& type) { return type.is(TypeKind::array) ? scalar_of(type.element()) : type; }
+
+// A type of its own with the form of text, a smallint, or an array of either.
+inline bool is_captured_type(const Type& type) {
+  const Type& scalar = scalar_of(type);
+  return is_smallint(scalar) || (scalar.is(TypeKind::string) && scalar.is_own_type());
+}
+// The type that gives such a type its form. Any other stays as it is.
 Type without_captured_type(const Type& type);
-// For two types that are equal but for their database types.
-Type common_captured_type(const Type& left, const Type& right);
+// For a name that a cast or a column may have, such as JSONB.
+std::optional<Type> captured_type_named(std::string_view name);
+// That name, or nothing.
+std::string_view captured_type_name(const Type& type);
 
 Type json_text_type();
 Type jsonb_type();
@@ -62,7 +87,7 @@ serde::Decimal significant_digits(const Value& value, const Type& type);
 // With the scale of its type, at any depth. Keys and topics need that, because they are bytes.
 Value with_full_scales(Value value, const Type& type);
 
-// The form that rows have of a string, or of the strings in an array.
+// The form that rows have of a uuid, of a char(n), or of such strings in an array.
 Value canonical_value(const Value& value, const DatabaseType& type);
 // The standard form of any spelling that PostgreSQL accepts.
 std::optional<std::string> parse_uuid(std::string_view text);

@@ -25,7 +25,11 @@ inline bool is_calendar_interval(const Type& type) {
   return has_kinds(type, TypeKind::decimal, DatabaseType::Kind::calendar_interval);
 }
 inline bool is_interval_type(const Type& type) { return is_duration(type) || is_calendar_interval(type); }
-// A column that is captured with interval.handling.mode=string.
+// An ARRAY that a topic has with the texts of intervals. Its elements have no database type.
+inline bool has_interval_texts(const Type& type) {
+  return has_kinds(type, TypeKind::array, DatabaseType::Kind::interval) && type.element().is(TypeKind::string);
+}
+// A column of a topic.
 inline bool is_interval_text(const Type& type) {
   return has_kinds(type, TypeKind::string, DatabaseType::Kind::interval);
 }
@@ -38,6 +42,7 @@ Value calendar_interval(const Interval& interval);
 std::optional<Value> as_duration(const Interval& interval);
 // Of a calendar interval, in milliseconds with three places. Intervals of one length are equal.
 serde::Decimal interval_length(const Value& value);
+inline Type interval_length_type() { return Type::decimal(25, 3); }
 
 // "1 year 2 mons -3 days +04:05:06.5"
 void append_interval(std::string& out, const Interval& interval);

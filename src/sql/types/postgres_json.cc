@@ -84,34 +84,6 @@ Result<void> append_jsonb(std::string& out, const Json& json) {
   return {};
 }
 
-// The sign, the position of the point, and the digits. For a negative number, the last two are complemented.
-void append_number_key(std::string& out, const serde::Decimal& number) {
-  out += static_cast<char>('1' + number.sign());
-  if (number.sign() == 0) return;
-  std::string digits = number.abs().to_string();
-  std::erase(digits, '.');
-  digits.erase(0, digits.find_first_not_of('0')).erase(digits.find_last_not_of('0') + 1);
-  digits.insert(0, fmt::format("{:05}", 50'000 + number.precision() - number.scale()));
-  for (const char digit : digits) out += number.sign() < 0 ? static_cast<char>('0' + '9' - digit) : digit;
-  out += number.sign() < 0 ? '~' : '!';
-}
-
-void append_order_key(std::string& out, const Json& json) {
-  if (json.is_null()) {
-    out += 'a';
-  } else if (json.is_string()) {
-    out.append("b").append(json.text()) += '\0';
-  } else if (json.is_number()) {
-    append_number_key(out += 'c', serde::Decimal::parse(json.text()).value_or(serde::Decimal()));
-  } else if (json.is_bool()) {
-    out += json.as_bool() == true ? "d1" : "d0";
-  } else {
-    out += fmt::format("{}{:08x}", json.is_array() ? 'e' : 'f', json.size());
-  }
-  for (const Json& item : json.items()) append_order_key(out, item);
-  for (const auto& [key, value] : json.members()) append_order_key(out.append(key) += '\0', value);
-}
-
 void append_json_container(std::string& out, const Value& value, const Type& type, const TimeZone& zone) {
   const bool is_map = type.is(TypeKind::map);
   out += type.is(TypeKind::array) ? '[' : '{';
@@ -184,15 +156,6 @@ Result<std::string> jsonb_text(const Json& json) {
 
 bool jsonb_key_precedes(std::string_view left, std::string_view right) {
   return left.size() != right.size() ? left.size() < right.size() : left < right;
-}
-
-Result<std::string> jsonb_order_key(std::string_view jsonb) {
-  // PostgreSQL stores a scalar as an array with one element, and compares the lengths first.
-  if (jsonb == "[]") return "0";
-  HW_ASSIGN(const Json json, parse_json(jsonb));
-  std::string key;
-  append_order_key(key, json);
-  return key;
 }
 
 void append_json_value(std::string& out, const Value& value, const Type& type, const TimeZone& zone) {

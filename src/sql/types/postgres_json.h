@@ -38,9 +38,6 @@ Result<std::string> jsonb_text(const Json& json);
 // The order of the keys in a jsonb.
 bool jsonb_key_precedes(std::string_view left, std::string_view right);
 
-// A string that is ordered and equal as the jsonb is. None is the start of another.
-Result<std::string> jsonb_order_key(std::string_view jsonb);
-
 // As to_json().
 void append_json_value(std::string& out, const Value& value, const Type& type, const TimeZone& zone);
 

@@ -1,18 +1,22 @@
-// Enums and jsonb are strings whose order is not that of their text. They are sorted and compared by keys.
+// Strings that are ordered and equal as the values of PostgreSQL's types are. They are stored data: see
+// docs/formats/sql.md. expression/comparison_keys.h decides which values need one.
 #pragma once
 
+#include <optional>
+#include <string>
+#include <string_view>
+
 #include "common/foundation/base/result.h"
-#include "sql/types/database_type.h"
+#include "sql/types/collation.h"
 
 namespace highwater::sql {
 
-// PostgreSQL does not compare a json, but a jsonb that Debezium has captured is taken for one.
-inline bool has_sort_key(const Type& type) { return is_enum(type) || is_json_text(type); }
-
-// A string. Fails for a label that the type lacks. NULL stays NULL, here and below.
-Result<Value> sort_key_of(const Value& value, const Type& type);
-// The key followed by the value, for functions that choose one of their arguments.
-Result<Value> with_sort_key(const Value& value, const Type& type);
-Value without_sort_key(const Value& keyed);
+// Fails for a label that the list lacks.
+Result<std::string> enum_sort_key(std::string_view label, std::string_view labels);
+// For a json or a jsonb. Without a collator, its strings are ordered as they are.
+Result<std::string> json_sort_key(std::string_view text, const Type& type, const std::optional<Collator>& collator);
+Result<std::string> address_sort_key(std::string_view text);
+// For scalars of one type, or for their keys. NULL is the greatest.
+std::string array_sort_key(std::span<const Value> elements);
 
 }  // namespace highwater::sql

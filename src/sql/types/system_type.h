@@ -15,10 +15,11 @@ using Oid = std::uint32_t;
 namespace oids {
 inline constexpr Oid unspecified = 0, boolean = 16, bytea = 17, character = 18, name = 19, int8 = 20, int2 = 21,
                      int2vector = 22, int4 = 23, regproc = 24, text = 25, oid = 26, oidvector = 30, json = 114,
-                     float4 = 700, float8 = 701, unknown = 705, int2_array = 1005, text_array = 1009, bpchar = 1042,
-                     varchar = 1043, date = 1082, time = 1083, timestamp = 1114, timestamptz = 1184, interval = 1186,
-                     numeric = 1700, regclass = 2205, regtype = 2206, no_result = 2278, trigger = 2279, uuid = 2950,
-                     jsonb = 3802, regnamespace = 4089, regrole = 4096;
+                     cidr = 650, inet = 869, tsvector = 3614, float4 = 700, float8 = 701, unknown = 705,
+                     int2_array = 1005, text_array = 1009, bpchar = 1042, varchar = 1043, date = 1082, time = 1083,
+                     timestamp = 1114, timestamptz = 1184, interval = 1186, numeric = 1700, regclass = 2205,
+                     regtype = 2206, no_result = 2278, trigger = 2279, uuid = 2950, jsonb = 3802, regnamespace = 4089,
+                     regrole = 4096;
 }  // namespace oids
 
 // For an ARRAY, its elements get the type.

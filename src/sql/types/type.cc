@@ -9,6 +9,7 @@
 #include "common/foundation/base/nearest_word.h"
 #include "sql/types/collation.h"
 #include "sql/types/database_type.h"
+#include "sql/types/interval_value.h"
 
 namespace highwater::sql {
 namespace {
@@ -53,6 +54,25 @@ std::optional<Type> common_struct(const Type& left, const Type& right) {
     }
   }
   return Type::structure(std::move(fields));
+}
+
+// For scalars with one form.
+std::optional<DatabaseType> common_database_type(const Type& left, const Type& right) {
+  const DatabaseType &first = left.database_type(), &second = right.database_type();
+  if (first == second) return first;
+  // Labels are only ever added.
+  if (is_enum(left) && is_enum(right) && (first.name == second.name || first.name.empty() || second.name.empty()))
+    return first.labels.size() < second.labels.size() ? second : first;
+  if (is_address(left) && is_address(right)) return DatabaseType{DatabaseType::Kind::inet};
+  const auto is_typed = [](const Type& it) { return it.is_own_type() && !is_citext(it) && !is_opaque(it); };
+  const bool are_related = left == right || (is_json_text(left) && is_json_text(right));
+  return is_typed(left) && is_typed(right) && !are_related ? std::nullopt : std::optional(DatabaseType());
+}
+
+// Beside an interval, an exact number counts milliseconds.
+std::optional<Type> common_interval(const Type& interval, const Type& other) {
+  const bool is_length = other.is_numeric() && !other.is(TypeKind::float64) && other.scale() <= 3;
+  return is_length || other.has_form_of(interval) ? std::optional(interval) : std::nullopt;
 }
 
 }  // namespace
@@ -160,9 +180,20 @@ std::string Type::text() const {
   return out + '>';
 }
 
+bool Type::is_own_type() const {
+  return is_calendar_interval(*this) || (is(TypeKind::string) && database_type_.kind >= DatabaseType::Kind::json);
+}
+
 bool Type::operator==(const Type& other) const {
   return kind_ == other.kind_ && precision_ == other.precision_ && scale_ == other.scale_ &&
+         (database_type_.kind == other.database_type_.kind || (!is_own_type() && !other.is_own_type())) &&
          (children_ == other.children_ || std::ranges::equal(fields(), other.fields()));
+}
+
+bool Type::has_form_of(const Type& other) const {
+  const auto is_alike = [](const Field& a, const Field& b) { return a.name == b.name && a.type.has_form_of(b.type); };
+  return kind_ == other.kind_ && precision_ == other.precision_ && scale_ == other.scale_ &&
+         (children_ == other.children_ || std::ranges::equal(fields(), other.fields(), is_alike));
 }
 
 std::string_view kind_name(TypeKind kind) { return kind_names[static_cast<std::size_t>(kind)]; }
@@ -197,9 +228,13 @@ SqlResult<Type> resolve_type(const TypeName& name, const CustomTypes& custom) {
 std::optional<Type> common_type(const Type& left, const Type& right) {
   if (left.is(TypeKind::null)) return right;
   if (right.is(TypeKind::null)) return left;
-  if (left == right && (is_captured_type(left) || is_captured_type(right))) return common_captured_type(left, right);
-  if (left == right) {
-    const Type type = left.database_type() == right.database_type() ? left : left.with_database_type({});
+  if (is_calendar_interval(left)) return common_interval(left, right);
+  if (is_calendar_interval(right)) return common_interval(right, left);
+  if (left.is_nested() ? left == right && !is_captured_type(left) && !is_captured_type(right)
+                       : left.has_form_of(right)) {
+    const std::optional<DatabaseType> common = common_database_type(left, right);
+    if (!common) return std::nullopt;
+    const Type type = *common == left.database_type() ? left : left.with_database_type(*common);
     return left.collation() == right.collation() ? type
                                                  : type.with_collation(prevailing(left.collation(), right.collation()));
   }

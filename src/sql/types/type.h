@@ -48,17 +48,12 @@ enum class TypeKind : std::uint8_t {
 struct DatabaseType {
   enum class Kind : std::uint8_t {
     none,
-    unknown,  // the topic had no event, so each event decides about padding
-    padded,   // PostgreSQL's char(n). Rows hold it without the trailing spaces
-    uuid,
-    caseless,
-    enumeration,
-    money,
-    interval,
-    opaque,  // the database compares what the text means
-    mysql_text,
+    unknown,     // the topic had no event, so each event decides about padding
+    padded,      // PostgreSQL's char(n). Rows hold it without the trailing spaces
+    interval,    // as a topic has it: text, or a BIGINT of microseconds. It is converted when it is read
+    mysql_text,  // or other text whose equality depends on its collation, which may be unknown
+    mysql_enum,  // such text, but sorted by `labels`. A SET has none
     // Under PostgreSQL's rules, computed values have these too.
-    calendar_interval,   // interval, as a DECIMAL with its days and months. See interval_value.h
     precise_instant,     // timestamptz, as a STRING with microseconds, in stored keys. See microseconds.h
     precise_local_time,  // the same for timestamp
 
@@ -67,25 +62,32 @@ struct DatabaseType {
     duration,       // interval, as a BIGINT of milliseconds
     real,           // a DOUBLE that fits a float
     varying_scale,  // numeric. See significant_digits()
-    // See is_captured_type().
-    json,          // a STRING with a JSON text
-    jsonb,         // the same, as PostgreSQL prints a jsonb
-    typed_uuid,    // a STRING in the standard form
-    smallint,      // an INTEGER
-    ordered_enum,  // a STRING that is ordered by `labels`
+    money,          // a DECIMAL
+    smallint,       // an INTEGER
     // Only in queries of PostgreSQL's catalog, so these are never stored. See system_type.h.
     system,
     vector,
-    sort_key,  // a STRING that stands for an enum or a jsonb, and is no text
+    sort_key,  // a STRING that stands for a value of another type, and is no text
+    // These are types of their own, which differ from the type that gives their values a form.
+    calendar_interval,  // interval, as a DECIMAL with its days and months. See interval_value.h
+    json,               // a STRING with a JSON text
+    jsonb,              // a STRING as PostgreSQL prints it, like the following ones
+    uuid,
+    enumeration,
+    citext,
+    inet,
+    cidr,
+    tsvector,
+    opaque,  // any other type of the database
   };
 
   Kind kind = Kind::none;
   std::uint32_t length = 0;  // if padded, in characters; 0 if it has no limit
   std::uint32_t oid = 0;     // of a system type or a vector
-  std::string labels = {};   // of an ordered enum, separated by commas
-  std::string name = {};     // of an ordered enum, in lower case; empty if it is not known
+  std::string labels = {};   // of an enum, separated by commas; empty if they are not known
+  std::string name = {};     // of an enum; empty if it is not known
 
-  bool is_computable() const { return kind >= Kind::calendar_interval; }
+  bool is_computable() const { return kind >= Kind::precise_instant; }
   bool operator==(const DatabaseType&) const = default;
 };
 
@@ -133,8 +135,9 @@ class Type {
   std::span<const Field> fields() const;
   std::optional<std::size_t> field_index(std::string_view name) const;
 
-  // Of a captured column, and of the columns that select it unchanged. Neither text() nor == depends on it.
+  // text() does not depend on it, and == only if it is a type of its own.
   const DatabaseType& database_type() const { return database_type_; }
+  bool is_own_type() const;
   // The elements of an ARRAY get a computable one too, unless it is that of a vector.
   Type with_database_type(const DatabaseType& type) const;
   // Neither text() nor == depends on it. A column that is no text passes its database's on.
@@ -145,6 +148,8 @@ class Type {
   // As ksqlDB prints it: "STRUCT<`A` DECIMAL(4, 2)>".
   std::string text() const;
   bool operator==(const Type& other) const;
+  // Whether their values are stored alike, as those of a uuid and a STRING are.
+  bool has_form_of(const Type& other) const;
 
  private:
   struct Children;
@@ -171,7 +176,7 @@ std::string_view kind_name(TypeKind kind);
 using CustomTypes = std::function<std::optional<Type>(const std::string& name)>;
 SqlResult<Type> resolve_type(const TypeName& name, const CustomTypes& custom = {});
 
-// The narrowest type that both widen to implicitly, if any.
+// The narrowest type that both widen to implicitly, if any. Beside text, a type with its form widens to text.
 std::optional<Type> common_type(const Type& left, const Type& right);
 
 }  // namespace highwater::sql

@@ -26,30 +26,10 @@ std::pair<ScalarFunctions, CatalogUse> find_overloads(std::string_view name) {
   return {{}, CatalogUse::none};
 }
 
-using NamedTypes = decltype(Catalog::types);
-
-// A cast can name the enums of the query's own sources. Those of others may come from another database.
-NamedTypes enums_of(const std::vector<Relation>& sources, const Catalog& defined) {
-  NamedTypes enums;
-  for (const Relation& relation : sources) {
-    const SourcePtr source = defined.find_source(relation.name);
-    if (!source) continue;
-    for (const Column& column : source->columns) {
-      const Type& type = column.type.is(TypeKind::array) ? column.type.element() : column.type;
-      if (type.database_type().name.empty()) continue;
-      Type& known = enums.try_emplace(upper_case(type.database_type().name), type).first->second;
-      known = common_captured_type(known, type);
-    }
-  }
-  return enums;
-}
-
-CatalogUse use_of(const Expr& expr, const std::vector<Relation>& sources, const NamedTypes& enums,
-                  const Catalog& defined) {
+CatalogUse use_of(const Expr& expr, const std::vector<Relation>& sources, const Catalog& defined) {
   if (expr.kind == ExprKind::call && !defined.functions.contains(expr.text)) return find_overloads(expr.text).second;
   if (expr.kind == ExprKind::cast) {
     const std::string& name = (expr.type->arguments.empty() ? *expr.type : expr.type->arguments[0]).name;
-    if (enums.contains(name)) return CatalogUse::session;
     if (!find_system_type(name) || defined.types.contains(name)) return CatalogUse::none;
     return name.starts_with("REG") && name != "REGTYPE" ? CatalogUse::sources : CatalogUse::session;
   }
@@ -118,9 +98,8 @@ CatalogUse catalog_use(const Query& query, const Catalog& defined) {
   const std::vector<Relation> sources = named_sources(query);
   const auto is_system = [&](const Relation& relation) { return names_system_table(relation, defined); };
   CatalogUse use = std::ranges::any_of(sources, is_system) ? CatalogUse::sources : CatalogUse::none;
-  const NamedTypes enums = enums_of(sources, defined);
   find_all(expressions_of(query), [&](const Expr& expr) {
-    use = std::max(use, use_of(expr, sources, enums, defined));
+    use = std::max(use, use_of(expr, sources, defined));
     return false;
   });
   return use;
@@ -142,7 +121,6 @@ Catalog SystemCatalog::catalog_for(const Query& query, const Catalog& defined) c
     if (names_system_table(relation, defined))
       std::erase_if(catalog.functions, [this](const auto& function) { return !find(function.first).empty(); });
   }
-  catalog.types.merge(enums_of(named_sources(query), defined));
   return catalog;
 }
 

@@ -173,7 +173,8 @@ bool has_modifier(const PgType& type) {
 }
 
 void fill_types(Filler& out) {
-  constexpr Oid preferred[] = {oids::boolean, oids::text, oids::oid, oids::float8, oids::timestamptz, oids::interval};
+  constexpr Oid preferred[] = {oids::boolean,     oids::text,     oids::oid, oids::float8,
+                               oids::timestamptz, oids::interval, oids::inet};
   const auto add = [&](Oid oid, const PgType& scalar) {
     const bool is_array = oid != scalar.oid;
     const Oid first = is_array ? array_functions_oid : first_function_of(scalar);
@@ -548,7 +549,7 @@ const std::map<Oid, std::string>& type_function_names() {
     add(array_functions_oid, "array", true, 4);
     for (const PgType& type : scalar_types())
       add(first_function_of(type), type.name,
-          std::string_view("DTP").contains(type.category) || type.oid == oids::numeric || type.oid == oids::uuid ||
+          std::string_view("DTPI").contains(type.category) || type.oid == oids::numeric || type.oid == oids::uuid ||
               type.name.starts_with("json") || type.name.contains('_'),
           has_modifier(type) ? 6 : 4);
     return all;

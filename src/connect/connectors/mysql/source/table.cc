@@ -52,7 +52,9 @@ std::unexpected<Failure> in_column(std::string_view name, const Failure& error) 
 
 bool has_collation(const mysql_schema::Column& column) {
   using enum mysql_schema::DataType;
-  return (column.type == character || column.type == varchar || column.type == text) && column.type_name != "JSON";
+  return (column.type == character || column.type == varchar || column.type == text || column.type == enumeration ||
+          column.type == set) &&
+         column.type_name != "JSON";
 }
 
 Collations read_collations(mysql::Connection& connection, const mysql_schema::Table& definition) {
@@ -140,6 +142,8 @@ Result<Table> Table::create(std::shared_ptr<const mysql_schema::Table> definitio
                       : type->schema();
     info.key_schema = type->schema();
     info.is_plain = type->is_plain();
+    if (column.type == mysql_schema::DataType::enumeration || column.type == mysql_schema::DataType::set)
+      info.stated_type = "enum";
     if (const auto found = collations.find(columns.size() - 1); found != collations.end())
       info.collation = found->second;
     types.back() = std::move(*type);

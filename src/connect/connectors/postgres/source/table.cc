@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <unordered_set>
 
+#include "common/foundation/base/text.h"
 #include "common/foundation/base/try.h"
 #include "common/foundation/base/utf8.h"
 #include "serde/cdc/capture_status.h"
@@ -60,17 +61,19 @@ std::size_t padded_length_of(const TypeInfo& type) {
 }
 
 std::string stated_type_of(const ColumnInfo& info) {
-  constexpr std::string_view others[] = {"citext",    "uuid",      "money",    "interval",  "timetz",  "inet",
-                                         "cidr",      "macaddr",   "macaddr8", "jsonb",     "hstore",  "ltree",
-                                         "int4range", "int8range", "numrange", "daterange", "tsrange", "tstzrange"};
+  constexpr std::string_view others[] = {
+      "citext", "uuid",  "money",     "interval",  "timetz",   "inet",      "cidr",    "macaddr",   "macaddr8", "jsonb",
+      "hstore", "ltree", "int4range", "int8range", "numrange", "daterange", "tsrange", "tstzrange", "tsvector"};
   const TypeInfo& type = info.type;
   if (info.ignores_spelling) return "nondeterministic";
   if (type.is_enum) {
-    const bool is_plain = type.name.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789_") == std::string::npos;
+    const bool is_plain =
+        lower_case(type.name).find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789_") == std::string::npos;
     return is_plain ? "enum:" + type.name : "enum";
   }
   if (type.name == "bpchar") return fmt::format("char({})", padded_length_of(type));
-  return std::ranges::count(others, type.name) > 0 ? type.name : "";
+  if (std::ranges::count(others, type.name) > 0) return type.name;
+  return ColumnType::find(type, {}) ? "" : "opaque";
 }
 
 std::string padded_to(std::string text, std::size_t length) {
