@@ -13,10 +13,21 @@ from tests.harness.node import Node
 from tests.harness.paths import BINARY
 from tests.harness.releases import RELEASES, unpack
 from tests.harness.schema_registry import ok
-from tests.harness.services import Platform
+from tests.harness.services import Platform, Service
 from tests.harness.waiting import PATIENCE, until
 from tests.harness.wire.kafka_wire import Connection, delete_records
 from tests.sql.support.postgres_client import Client
+
+QUICK_TAKEOVER = {"ksql.streams.consumer.session.timeout.ms": "6000"}
+
+
+def expire(platform: Platform, port: int, *topics: str) -> None:
+    """Deletes all their records."""
+    for topic in topics:
+        platform.tool("configs", "--alter", "--topic", topic, "--add-config", "cleanup.policy=delete")
+        with Connection(port) as client:
+            for partition in range(len(client.metadata([topic], create=False)[1][topic][1])):
+                until(PATIENCE, "the deletion", lambda topic=topic, partition=partition: delete_records(client, topic, partition, -1)[0] == 0)
 
 
 class OldState(NodeTest):
@@ -29,8 +40,10 @@ class OldState(NodeTest):
         databases = {path: path.read_text() for path in folder.glob("state/*/*/IDENTITY")}
         with Platform(BINARY, bootstrap=node.bootstrap) as platform:
             for part in (1, 2):
-                queries.write(node.port, part)
+                expire(platform, node.port, *queries.SOURCES)
                 server = queries.start_server(platform, folder)
+                queries.wait_for_results(server, release, part - 1)
+                queries.write(node.port, part)
                 queries.wait_for_results(server, release, part)
                 self.assertEqual(server.stop(), 0)
                 if part == 1:
@@ -39,10 +52,30 @@ class OldState(NodeTest):
                     shutil.rmtree(folder / "state")
         node.kill()
 
-    def test_from_their_databases_and_then_from_their_changelogs(self) -> None:
+    def test_without_their_input_from_their_databases_and_then_from_their_changelogs(self) -> None:
         for release in *RELEASES, "1.2.0":
             with self.subTest(release):
                 self.continue_queries(release)
+
+    def test_kills_while_their_keys_get_an_order_lose_nothing(self) -> None:
+        unpack("1.2.0", "queries", self.folder)
+        node = Node(self.folder, BINARY, queries.BROKER)
+        self.addCleanup(node.kill)
+        node.start()
+        state = Path(self.folder, "state")
+        databases = {path: path.read_text() for path in state.glob("*/*/IDENTITY")}
+        recorded = set(state.glob("*/*/*.sst"))
+        with Platform(BINARY, bootstrap=node.bootstrap) as platform:
+            settings = platform.settings("sql-server") | QUICK_TAKEOVER | {"ksql.streams.state.dir": state}
+            for count in 1, 8:
+                server = Service(BINARY, "sql-server", platform.folder, settings)
+                self.addCleanup(server.kill)
+                # Each step of a conversion writes a file.
+                until(PATIENCE, "the conversions", lambda count=count: len(set(state.glob("*/*/*.sst")) - recorded) >= count)
+                server.kill()
+            queries.write(node.port, 1)  # not earlier, since some of the queries are at-least-once
+            queries.wait_for_results(queries.start_server(platform, self.folder), "1.2.0", 1)
+        self.assertEqual({path: path.read_text() for path in databases}, databases, "a store was rebuilt")
 
     def test_replaced_routed_and_captured_views_continue(self) -> None:
         unpack("1.2.0", "views", self.folder)
@@ -54,6 +87,7 @@ class OldState(NodeTest):
                 server = queries.start_server(platform, self.folder)
                 views.advance(node.port, server, turn)
                 self.assertEqual(server.stop(), 0)
+                expire(platform, node.port, "sales", "notes", "clicks")
                 shutil.rmtree(Path(self.folder, "state"))
 
     def test_a_join_finishes_the_work_that_it_had_queued(self) -> None:
@@ -108,6 +142,11 @@ class TypedViews(NodeTest):
             if turn == 3:
                 self.assertEqual({path: path.read_text() for path in databases}, databases, "a store was rebuilt")
             shutil.rmtree(Path(self.folder, "state"))
+
+    def test_without_their_input_they_continue_from_their_changelogs(self) -> None:
+        shutil.rmtree(Path(self.folder, "state"))
+        expire(self.platform, self.broker_port, "bills", "shops", "clicks", "levels")
+        typed_views.advance(self.broker_port, typed_views.start_server(self.platform, self.folder, self.registry), 3)
 
     @unittest.skipUnless(PROGRAMS, "needs Debian's postgresql")
     def test_stored_columns_and_the_schemas_of_an_empty_table_have_the_database_types(self) -> None:
@@ -190,7 +229,7 @@ class CapturedViews(NodeTest):
         for step, is_reached in {"the start": lambda: True,
                                  "a rebuild": lambda: self.platform.committed(captured_views.COMMANDS).count('"renews":true') > renewals,
                                  "publishing": lambda: self.stages("publishing") > 0, "a switch": lambda: self.stages("live") > 0}.items():
-            server = typed_views.start_server(self.platform, self.folder, self.registry, {"ksql.streams.consumer.session.timeout.ms": "6000"})
+            server = typed_views.start_server(self.platform, self.folder, self.registry, QUICK_TAKEOVER)
             until(PATIENCE, step, is_reached)
             server.kill()
         self.start()
