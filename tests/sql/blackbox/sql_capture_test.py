@@ -105,12 +105,13 @@ class DatabaseTypes(ResultsTest):
              "country ~ 'E$'", "LOWER(country) LIKE 'de'", "CAST(country AS VARCHAR) LIKE 'DE'", "CONCAT(country, name, '|')",
              "OCTET_LENGTH(country)", "NULLIF(country, 'DE ') IS NULL", "codes[1] = 'x'", f"token = '{TOKEN}'")
 
-    def test_char_columns_compare_as_in_the_database_and_other_differences_are_named(self):
+    def test_char_columns_compare_as_in_the_database_in_each_format(self):
         database = self.enterContext(Postgres())
         database.run("CREATE EXTENSION citext; CREATE TYPE mood AS ENUM ('sad', 'glad'); CREATE DOMAIN iso AS char(3);"
                      "CREATE COLLATION loose (provider = icu, locale = 'und-u-ks-level2', deterministic = false);"
                      "CREATE TABLE t (code char(5) PRIMARY KEY, country iso, name text, codes char(2)[], token uuid, mail citext, nick text COLLATE loose, mood mood);"
-                     f"INSERT INTO t VALUES ('DE', 'DE', 'DE', '{{x}}', '{self.TOKEN}'), ('BY', 'DE', 'DE ', NULL, NULL), ('FR', 'é', '', NULL, NULL)")
+                     f"INSERT INTO t VALUES ('DE', 'DE', 'DE', '{{x}}', '{self.TOKEN}'), ('BY', 'DE', 'DE ', NULL, NULL), ('FR', 'é', '', NULL, NULL);"
+                     "UPDATE t SET mail = 'Ann' WHERE code = 'FR'")
         registry, worker = self.platform.start("registry"), self.platform.start("connect", cluster_settings("types"))
         self.start({"ksql.schema.registry.url": registry.url})
         formats = {"avro": "avro.Avro", "protobuf": "protobuf.Protobuf", "json_sr": "json.JsonSchema", "json": None, "bare": None}
@@ -129,11 +130,12 @@ class DatabaseTypes(ResultsTest):
             created = self.ksql(f"CREATE TABLE {name} {columns} WITH (kafka_topic='{name}.public.t', format='{name if converter else 'json'}', "
                                 f"envelope='DEBEZIUM'); CREATE MATERIALIZED VIEW {name}_v AS {self.JOINED.format(name)};")
             self.assert_rows(f"SELECT n FROM {name}_v WHERE country = 'DE ';", [[2]])
-            self.assertRegex(str(created[0]["warnings"]), "MAIL of .* ignores case")
-            # The other formats have the labels in their schemas.
-            self.assertEqual("orders an enum" in str(created[0]["warnings"]), name in ("protobuf", "bare"), name)
             self.assertNotIn("database", str(created[1]["warnings"]))
-        self.assertIn("ignores case", str(self.ksql("CREATE MATERIALIZED VIEW whole AS SELECT * FROM avro;")[0]["warnings"]))
+            self.ksql(f"CREATE MATERIALIZED VIEW {name}_mails AS SELECT COUNT(*) AS n FROM {name} WHERE mail = 'ANN';")
+            self.assert_rows(f"SELECT n FROM {name}_mails;", [[1]])
+            if name in ("protobuf", "bare"):  # the other formats have the labels in their schemas
+                self.assertIn("order by a CASE", self.refusal(f"CREATE MATERIALIZED VIEW best AS SELECT MAX(mood) AS mood FROM {name};"))
+        self.ksql("CREATE MATERIALIZED VIEW whole AS SELECT * FROM avro;")
         terms = ", ".join(f"{term} AS c{number}" for number, term in enumerate(self.TERMS))
         self.ksql(f"CREATE MATERIALIZED VIEW terms AS SELECT code, {terms} FROM (SELECT * FROM avro) a;")
         database.run("INSERT INTO t VALUES ('é', 'DE', 'x'), ('NO', NULL, ''), ('IT', 'DE', ''); DELETE FROM t WHERE code = 'IT'")

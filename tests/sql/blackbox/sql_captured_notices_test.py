@@ -1,4 +1,4 @@
-"""An answer says so if it depends on an unknown label of an enum, and only then. Times have their microseconds."""
+"""Times have their microseconds, and a label that no event has shown equals no row. Neither causes a notice."""
 
 import unittest
 
@@ -29,7 +29,7 @@ EXACT = [
     "SELECT COUNT(placed) FROM t WHERE placed IS NOT NULL", "SELECT n FROM t WHERE placed >= '2026-01-31' AND placed < '2026-02-01'",
     "SELECT n FROM t WHERE placed > now() - interval '1 day'", "SELECT n FROM (SELECT * FROM t) s", "SELECT total, last::date FROM latest",
     "SELECT n FROM t WHERE status = 'paid' OR status::text = 'payed' OR status LIKE 'p%' OR status = ANY('{new,paid}')"]
-MISSPELLED = ["status = 'payed'", "status <> 'payed'", "status IN ('new', 'payed')", "status = ANY('{new,payed}')", "CASE status WHEN 'payed' THEN true END"]
+UNSEEN = {"status = 'sent'": "0", "status <> 'sent'": "40", "status IN ('new', 'sent')": "30", "status = ANY('{new,sent}')": "30"}
 
 
 @unittest.skipUnless(PROGRAMS, "PostgreSQL is not installed")
@@ -38,7 +38,7 @@ class Notices(PostgresTest, TopicsTest):
         self.client.query(query)
         return self.client.notices
 
-    def test_an_answer_names_what_it_depends_on(self):
+    def test_answers_are_exact(self):
         database = self.enterContext(Postgres())
         database.run(SCHEMA)
         self.start()
@@ -65,13 +65,12 @@ class Notices(PostgresTest, TopicsTest):
             with self.subTest(query):
                 self.assertEqual(self.notices(query), [])
         self.assert_rows("SELECT last FROM latest;", [["2026-01-31T10:00:00.123456"]])
-        for condition in MISSPELLED:
-            with self.subTest(condition):
-                self.assertRegex(*self.notices(f"SELECT COUNT(*) FROM t WHERE {condition}"), "^SWARNING .*'payed' as a label of T.STATUS")
 
         database.run("ALTER TYPE state ADD VALUE 'sent'")
+        for condition, count in UNSEEN.items():
+            with self.subTest(condition):
+                self.assertEqual((self.client.query(f"SELECT COUNT(*) FROM t WHERE {condition}"), self.client.notices), ([[count]], []))
         sent = "SELECT COUNT(*) FROM t WHERE status = 'sent'"
-        self.assertEqual(self.client.query(sent), [["0"]])
         database.run("UPDATE t SET status = 'sent' WHERE n = 2")
         eventually("the new label", lambda: self.client.query(sent) == [["1"]] and not self.client.notices)
 

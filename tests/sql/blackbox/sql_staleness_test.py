@@ -227,18 +227,18 @@ class Connectors(StalenessTest):
         changes = {"SELECT m FROM top": "T.NOTE to an integer", "SELECT id FROM v ORDER BY status": "T.STATUS to text",
                    "SELECT note FROM bare": "BARE.NOTE to a number"}
         for query, change in changes.items():
-            self.assertIn("Drop the table and its views", self.await_warning_of(query, f"The database has changed {change}."))
+            self.assertIn("Drop the table and its views", self.await_failure(query, f"The database has changed {change}."))
         self.await_silence("SELECT n FROM top", "SELECT id, at, n, name, code FROM v", "SELECT at, status, n, code FROM bare", "SELECT n, code FROM manual")
         self.ksql("DROP TABLE manual; DROP TABLE bare;")
         database.run("ALTER TABLE t ALTER at TYPE timestamp USING at AT TIME ZONE 'Asia/Tokyo'")
         changes = {"SELECT m FROM top": "T.NOTE to an integer", "SELECT at FROM v": "T.AT to timestamp."}
-        self.await_warning_of("SELECT at FROM v", "T.AT to timestamp.")
+        self.await_failure("SELECT at FROM v", "T.AT to timestamp.")
         # The views keep their types.
         self.ksql("""CREATE OR REPLACE TABLE t (id INT PRIMARY KEY, note STRING, at TIMESTAMP, status STRING, n INT, name STRING, code INT)
             WITH (kafka_topic='typed.public.t', format='AVRO', envelope='DEBEZIUM');""")
         self.replace_server({"ksql.schema.registry.url": registry})
         for query, change in changes.items():
-            self.await_warning_of(query, change)
+            self.await_failure(query, change)
         self.ksql("DROP MATERIALIZED VIEW top; DROP MATERIALIZED VIEW v; DROP TABLE t;")
         self.infer("t", "typed.public.t")
         self.ksql("CREATE MATERIALIZED VIEW again AS SELECT MAX(note) AS m, MAX(at) AS at, MAX(status) AS status FROM t;")
@@ -318,19 +318,15 @@ class Connectors(StalenessTest):
 
         def capture(name, settings):
             self.capture(database, name, "public.t", avro_converters(registry) | {"publication.name": name} | settings)
-            warnings = self.infer(name, f"{name}.public.t")
+            self.infer(name, f"{name}.public.t")
             self.ksql(f"CREATE MATERIALIZED VIEW {name}_due AS SELECT id, CAST(placed + period AS DATE) AS due, at FROM {name};")
             self.await_answer(f"SELECT id FROM {name}_due", ["1"])
-            return warnings
 
         advice = "create a copy of the connector with interval.handling.mode=string and its own name, topic.prefix, slot.name and publication.name"
         for name, is_copy in ("plain", "false"), ("copied", "true"):
-            self.assertIn(advice, capture(name, {"highwater.copy": is_copy, "interval.handling.mode": "numeric"}))
+            capture(name, {"highwater.copy": is_copy, "interval.handling.mode": "numeric"})
             for query in f"SELECT due FROM {name}_due", f"SELECT id FROM {name}_due WHERE due IS NULL":
-                if is_copy == "true":
-                    self.await_failure(query, "has listed a gap in COPIED, column period")
-                else:
-                    self.assertEqual(self.await_warning_of(query, "PLAIN.PERIOD").count(advice), 1)
+                self.assertIn(advice, self.await_failure(query, "has listed a gap in COPIED, column period" if is_copy == "true" else "PLAIN.PERIOD"))
         self.await_failure("SELECT at FROM copied_due", "has listed a gap in COPIED, column at")
         self.ksql("""CREATE MATERIALIZED VIEW whole AS SELECT * FROM copied_due;
             CREATE MATERIALIZED VIEW counts AS SELECT COUNT(*) AS n, COUNT(at) AS times FROM whole;
@@ -340,10 +336,10 @@ class Connectors(StalenessTest):
         for query in "SELECT at FROM whole", "SELECT times FROM counts", "SELECT n FROM timed", "SELECT * FROM counts":
             self.assertIn("column at", self.failure(query), query)
         self.assertIn(advice, str(self.worker.get(path_of("copied", "status"))))
-        self.assertNotIn(advice, capture("exact", {}))
+        capture("exact", {})
         self.await_answer("SELECT due FROM exact_due", ["2023-02-28"])
 
-    def test_intervals_that_are_sent_as_lengths_warn(self):
+    def test_intervals_that_are_sent_as_lengths_fail_reads_until_they_are_accepted(self):
         database = self.enterContext(Postgres())
         database.run("""CREATE TABLE t (id int PRIMARY KEY, long interval, fine interval, listed interval[], short interval);
             INSERT INTO t VALUES (1, '23:59:59.999', '0.001 s', '{1 hour,NULL}', '-23 hours'), (2, NULL, NULL, NULL, NULL)""")
@@ -354,24 +350,11 @@ class Connectors(StalenessTest):
         self.ksql("""CREATE MATERIALIZED VIEW spans AS SELECT * FROM t; CREATE TABLE copied AS SELECT id, short FROM t;
             CREATE MATERIALIZED VIEW above AS SELECT * FROM copied;""")
         self.await_answer("SELECT COUNT(*) FROM spans", ["2"])
-        self.assertEqual(self.read("SELECT long, fine, cardinality(listed), short FROM spans WHERE id = 1")[0], [["23:59:59.999", "00:00:00.001", "2", "-23:00:00"]])
-        self.assertIn("T.SHORT, whose intervals", self.read("SELECT short FROM spans EMIT CHANGES LIMIT 0")[1])
-        for name in "spans", "copied", "above":
-            self.await_warning_of(f"SELECT short FROM {name}", "T.SHORT, whose intervals")
-
-    def test_another_equality_of_text_reaches_the_readers_who_depend_on_it(self):
-        database = self.enterContext(Postgres())
-        database.run("CREATE EXTENSION citext; CREATE TABLE t (id int PRIMARY KEY, mail citext); INSERT INTO t VALUES (1, 'a'), (2, 'A')")
-        self.start()
-        self.capture(database, "fruit", "public.t")
-        self.declare("t", "mail STRING", "fruit.public.t", "SOURCE")
-        self.ksql("CREATE MATERIALIZED VIEW counted AS SELECT COUNT(DISTINCT mail) AS mails, COUNT(*) AS n FROM t;")
-        self.await_answer("SELECT n FROM counted", ["2"])
-        self.await_answer("SELECT COUNT(*) FROM t", ["2"])
-        for query in ("SELECT COUNT(DISTINCT mail) FROM t", "SELECT * FROM counted", "WITH c AS (SELECT mail AS x FROM t) SELECT RANK() OVER (ORDER BY x) FROM c"):
-            self.assertIn("comparisons of T.MAIL", self.read(query)[1], query)
-        for query in ("SELECT * FROM t ORDER BY id", "SELECT mail FROM t ORDER BY LENGTH(mail)", "SELECT id FROM t WHERE LOWER(mail) = 'a'"):
-            self.assertEqual(self.read(query)[1], "", query)
+        self.await_answer("SELECT COUNT(*) FROM spans a JOIN spans b USING (id) WHERE id IN (SELECT id FROM above)", ["2"])
+        for query in "SELECT short FROM spans EMIT CHANGES LIMIT 0", *(f"SELECT short FROM {it}" for it in ("spans", "copied", "above")):
+            self.assertIn("ALTER TABLE T SET (ON_ERROR='SKIP')", self.await_failure(query, "T.SHORT have the lengths of intervals"))
+        self.ksql("ALTER TABLE t SET (ON_ERROR='SKIP');")
+        self.await_answer("SELECT long, fine, cardinality(listed), short FROM spans WHERE id = 1", ["23:59:59.999", "00:00:00.001", "2", "-23:00:00"])
 
 
 class OtherSources(StalenessTest):
