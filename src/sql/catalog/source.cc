@@ -139,6 +139,12 @@ Columns Source::readable_columns() const {
   return all;
 }
 
+std::string absent_column_text(const Source& table, std::string_view column) {
+  return "The change events of " + quote_identifier(table.name) + " lack the column " + quote_identifier(column) +
+         ", and it cannot be computed from their other columns. Name only those, or add it to the connector's "
+         "column.exclude.list and declare the table again.";
+}
+
 Json source_to_json(const Source& source) {
   Json json = Json::object({{"name", source.name},
                             {"type", to_sql(source.kind)},
@@ -160,10 +166,18 @@ Json source_to_json(const Source& source) {
     Json& names = json.add("shown", Json::array());
     for (const std::string& name : *source.shown) names.push(name);
   }
+  if (!source.absent.empty()) {
+    Json& names = json.add("absent", Json::array());
+    for (const std::string& name : source.absent) names.push(name);
+  }
   Json types = Json::object();
   for (const Column& column : source.columns)
     if (const std::string name = stored_type_name(column.type); !name.empty()) types.add(column.name, name);
   if (types.size() > 0) json.add("databaseTypes", std::move(types));
+  Json generated = Json::object();
+  for (const Column& column : source.columns)
+    if (!column.generation.expression.empty()) generated.add(column.name, column.generation.expression);
+  if (generated.size() > 0) json.add("generated", std::move(generated));
   const Collation usual{default_collation(source.columns)};
   Json collations = Json::object();
   for (const Column& column : source.columns)
@@ -190,12 +204,14 @@ SqlResult<Source> source_from_json(const Json& json) {
     std::vector<std::string>& names = source.shown.emplace();
     for (const Json& name : shown->items()) names.push_back(name.text());
   }
+  for (const Json& name : json["absent"].items()) source.absent.push_back(name.text());
   if (source.name.empty() || source.topic.empty() || source.partitions < 1)
     return invalid("The stored definition of a stream or table lacks its name, topic or partition count.");
   HW_ASSIGN(source.columns, parse_schema(json["schema"].text()));
   for (Column& column : source.columns)
     column.type = column.type.with_database_type(parse_database_type(json["databaseTypes"][column.name].text()));
   for (Column& column : source.columns) {
+    column.generation.expression = json["generated"][column.name].text();
     const Json* own = json["collations"].find(column.name);
     column.type = column.type.with_collation(own != nullptr ? Collation{own->text(), Collation::Origin::column}
                                                             : Collation{json["collation"].text()});

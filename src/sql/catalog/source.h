@@ -39,11 +39,18 @@ struct DataFormat {
   bool operator==(const DataFormat&) const = default;
 };
 
+// How the database computes a column that it does not send.
+struct Generation {
+  std::string expression = {};  // in PostgreSQL's syntax, with a cast to the column's type; empty if there is none
+  std::size_t place = 0;        // among the database's columns; it is not stored
+};
+
 struct Column {
   std::string name;
   Type type;
   ColumnRole role = ColumnRole::value;  // never primary_key: a table's keys are `key` too
   std::string header_key;
+  Generation generation = {};
 };
 using Columns = std::vector<Column>;
 
@@ -96,6 +103,8 @@ struct Source {
   // Of a view: the columns that it has selected, in that order. Its topic has the key first, which may be generated.
   // Of a captured table: its first columns, in the database's order.
   std::optional<std::vector<std::string>> shown;
+  // Of a captured table whose columns were inferred: those of the database that its events lack.
+  std::vector<std::string> absent = {};
   std::string statement;
   // These follow from the query of a derived source, in milliseconds.
   std::optional<std::int64_t> window_lifetime;  // see Plan
@@ -122,6 +131,9 @@ struct Source {
   Columns readable_columns() const;
 };
 using SourcePtr = std::shared_ptr<const Source>;
+
+// The error for a use of such a column.
+std::string absent_column_text(const Source& table, std::string_view column);
 
 // As stored in the command topic, without `statement` and what follows from it.
 Json source_to_json(const Source& source);

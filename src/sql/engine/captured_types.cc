@@ -128,8 +128,7 @@ std::vector<std::string> captured_table_warnings(const Source& table) {
     if (count(Kind::none) == std::ssize(table.columns))
       warnings.back() += " If Debezium wrote the last event, a char(n) keeps its padding: use RTRIM().";
   }
-  if (count(Kind::padded) > 0)
-    warnings.emplace_back("A char(n) is returned and joined as if it were cast to text, without its padding.");
+
   if (const std::string keys = rounded_keys(table); !keys.empty())
     warnings.push_back(
         fmt::format("A row is skipped if its key has more digits than {} can hold. To keep such rows, declare that "

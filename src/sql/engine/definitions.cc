@@ -9,6 +9,7 @@
 #include "sql/engine/source_rules.h"
 #include "sql/engine/with_clause.h"
 #include "sql/formats/view_format.h"
+#include "sql/plan/generated_columns.h"
 #include "sql/syntax/parser.h"
 #include "sql/types/collation.h"
 #include "sql/types/interval_value.h"
@@ -152,6 +153,8 @@ class SourceBuilder {
       source_.columns = with_earlier_columns(*existing, source_);
     if (source_.has_envelope) HW_TRY(add_database_types(source_, existing.get(), context_.environment));
     if (source_.has_envelope) add_declared_types(source_, statement_.columns, context_.catalog);
+    const bool is_inferred = std::ranges::count(statement_.columns, ColumnRole::value, &ColumnDefinition::role) == 0;
+    if (source_.has_envelope) HW_TRY(settle_unsent_columns(source_, existing.get(), ColumnOrigin{is_inferred}));
     if (source_.has_envelope && !existing && !rounded_keys(source_).empty())
       HW_TRY(context_.environment.check_captured_keys(source_));
     return finish();
@@ -166,7 +169,7 @@ class SourceBuilder {
                                           QueryUse::persistent, &source_, context_.layout));
     const Source& input = *plan->analysis.sources[0].source;
     source_.columns = plan->columns;
-    if (const std::string& usual = plan->rules.expressions.collation; usual != byte_collation)
+    if (const std::string& usual = plan->rules.expressions.collation; usual != usual_collation)
       for (Column& column : source_.columns)
         if (column.type.collation().name.empty() || !column.type.contains(TypeKind::string))
           column.type = column.type.with_collation({usual});
@@ -433,6 +436,7 @@ SqlResult<Definition> altered(const Statement& statement, const DefinitionContex
   source.columns.insert(source.columns.end(), added.begin(), added.end());
   source.value_format.schema_id.reset();
   if (source.has_envelope) HW_TRY(add_database_types(source, existing.get(), context.environment));
+  if (source.has_envelope) HW_TRY(settle_unsent_columns(source, existing.get(), ColumnOrigin::declared));
   return Definition{std::move(source)};
 }
 

@@ -131,6 +131,8 @@ bool has_unavailable(const Value& value) {
                                                 : is_unavailable(value);
 }
 
+bool is_affected(const CapturedChange& change) { return !change.problem.is_null() || has_unavailable(change.data); }
+
 // Where `earlier` has no such member, the result is NULL.
 Value with_earlier_values(const Value& value, const Value& earlier) {
   if (is_unavailable(value)) return earlier;
@@ -143,12 +145,13 @@ Value with_earlier_values(const Value& value, const Value& earlier) {
 
 class TableCopy {
  public:
-  TableCopy(streams::ProcessorContext& context, const CapturedTable& table, const ProcessingLog& log)
+  TableCopy(streams::ProcessorContext& context, const CapturedTable& table, const ProcessingLog& log, FailedRows failed)
       : context_(TaskContext::of(context)),
         state_(context, table.name, std::nullopt),
         table_(table),
         key_width_(table.source->columns_of(RecordPart::key).size()),
-        log_(log) {
+        log_(log),
+        failed_rows_(failed) {
     state_.open({});
     truncate_ = load("t");
     std::string_view affected = state_.get("n");
@@ -181,7 +184,7 @@ class TableCopy {
     const std::string_view problem =
         !change.problem.is_null() && !change.problem.as_string().empty()
             ? change.problem.as_string()
-            : "An update event omits a large value that did not change; the column is NULL until the "
+            : "An update event omits a large value that did not change; the column is unknown until the "
               "query reads an event that contains the value";
     const std::string& topic = table_.source->topic;
     const std::string place = input_place(topic, change.partition, change.offset);
@@ -190,7 +193,6 @@ class TableCopy {
 
   // Before a row is replaced or removed. The count saves reading it while no row has an error.
   void count_errors(std::string_view name, CapturedChange* change) {
-    const auto is_affected = [](const CapturedChange& it) { return !it.problem.is_null() || has_unavailable(it.data); };
     const std::int64_t before = affected_rows_;
     if (change != nullptr && is_affected(*change)) {
       report(*change, ProcessingError::Span::begins);
@@ -221,6 +223,8 @@ class TableCopy {
   void write(std::string_view name, CapturedChange* change, std::int64_t timestamp) {
     count_errors(name, change);
     save(name, change);
+    // The earlier version stays. Deletions would empty a sink's table as soon as the database renames a column.
+    if (change != nullptr && failed_rows_ == FailedRows::left_out && is_affected(*change)) return;
     name.remove_prefix(1);
     Event event{.key = take_row(name, key_width_, key_, context_), .timestamp = timestamp};
     if (change != nullptr) {
@@ -319,6 +323,7 @@ class TableCopy {
   CapturedTable table_;
   std::size_t key_width_;
   ProcessingLog log_;
+  FailedRows failed_rows_;
   std::optional<CapturedChange> truncate_;  // the last one
   std::int64_t affected_rows_ = 0;
   Row key_, row_, stored_;
@@ -336,7 +341,7 @@ streams::NodeId add_captured_table(const CapturedTable& table, streams::NodeId e
       node, table.name + "-events",
       {internal_codec(source.columns_of(RecordPart::key).size()), internal_codec(CapturedChange::width)}, 1);
   graph.require_order(node);
-  node = add_operator<TableCopy>(graph, node, table.name, table, context.log);
+  node = add_operator<TableCopy>(graph, node, table.name, table, context.log, context.failed_rows);
   return source.partitions == 1 ? node : graph.repartition(node, table.name + "-rows", table.format, source.partitions);
 }
 

@@ -53,7 +53,8 @@ SqlResult<BoundExpr> bind_sort_key(const Type& type, const ExpressionRules& rule
 
 std::string effective_collation(const Type& type, const ExpressionRules& rules) {
   if (!type.contains(TypeKind::string) || (type.is(TypeKind::string) && !is_text(type))) return {};
-  return prevailing(type.collation(), {rules.collation}).name;
+  const std::string name = prevailing(type.collation(), {rules.collation}).name;
+  return name == usual_collation ? byte_collation : name;
 }
 
 KeyOrder::KeyOrder(const Source& table) : name_(key_order_version) {

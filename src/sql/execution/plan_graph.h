@@ -63,7 +63,9 @@ struct PlanGraph {
   bool needs_time_order() const { return order().need == OrderNeed::time; }
   bool is_looked_up() const { return looked_up_steps[index()]; }
   bool may_combine() const { return index() < combining_steps.size() && combining_steps[index()]; }
-  OperatorContext operators() const { return {graph, log, may_combine()}; }
+  OperatorContext operators() const {
+    return {graph, log, may_combine(), FailedRows{plan.rules.is_view && !plan.rules.layout.has_failed_rows}};
+  }
 
   const StepOutput& input(const Step& step, std::size_t side = 0) const { return outputs[step.inputs[side]]; }
   StepInput rows(const Step& step, std::size_t side = 0) const;

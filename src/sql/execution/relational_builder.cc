@@ -56,6 +56,8 @@ class RelationalBuilder final : public StepBuilder {
   // CREATE OR REPLACE has changed what the query makes of its final_group(), or else of its source's rows.
   bool repeats_changes() const { return plan_.revision > 0 && part_.use == ResultUse::written; }
 
+  bool is_revised() const { return repeats_changes() && part_.index() > final_group(plan_).value_or(0); }
+
   // The stream of a lookup waits for the table's delay anyway, so sorting adds no latency there.
   StepInput ordered_rows(const Step& step, const std::string& name) const {
     const auto* exchange = std::get_if<ExchangeStep>(&plan_.steps[step.inputs[0]].operation);
@@ -94,8 +96,7 @@ class RelationalBuilder final : public StepBuilder {
 
   StepOutput add(const FilterStep& filter, const Step& step) const {
     const NodeId input = rows(step).node;
-    if (repeats_changes() && part_.index() > final_group(plan_).value_or(0))
-      return {add_revised_filter(graph_, input, filter.predicate, part_.log)};
+    if (is_revised()) return {add_revised_filter(graph_, input, filter.predicate, part_.log)};
     if (!step.changes) return {add_filter(part_, filter, step)};
     return {add_change_mapper(graph_, input, part_.log, [&](const ProcessingLog& log) {
       return as_mapper(row_predicate(filter.predicate, log));
@@ -103,7 +104,10 @@ class RelationalBuilder final : public StepBuilder {
   }
 
   StepOutput add(const ProjectStep& project, const Step& step) const {
-    const auto projector = [&](const ProcessingLog& log) { return row_projector(project.columns, log); };
+    const FailedRows failed = operators().failed_rows;
+    if (step.changes && failed == FailedRows::left_out && is_revised())
+      return {add_revised_projection(graph_, rows(step).node, project.columns, part_.log)};
+    const auto projector = [&](const ProcessingLog& log) { return row_projector(project.columns, log, failed); };
     if (!step.changes) return {add_projection(part_, projector(part_.log), step)};
     return {add_change_mapper(graph_, rows(step).node, part_.log, projector)};
   }

@@ -25,6 +25,7 @@ struct OperatorContext {
   streams::Graph& graph;
   const ProcessingLog& log;
   bool may_combine = false;  // see find_combining_steps()
+  FailedRows failed_rows = FailedRows::kept;
 };
 
 // Applies the function to the old and the new row; null removes one. A change that changes nothing is dropped.
@@ -35,6 +36,9 @@ streams::NodeId add_change_mapper(streams::Graph& graph, streams::NodeId input, 
 // After CREATE OR REPLACE, any row may have passed the replaced condition, so each that fails is deleted.
 streams::NodeId add_revised_filter(streams::Graph& graph, streams::NodeId input, const BoundExpr& predicate,
                                    const ProcessingLog& log);
+// The same for a projection that leaves failed rows out.
+streams::NodeId add_revised_projection(streams::Graph& graph, streams::NodeId input, const BoundExprs& columns,
+                                       const ProcessingLog& log);
 
 streams::NodeId add_rowtime(const StepInput& input, const OperatorContext& context);
 streams::NodeId add_exchange(const ExchangeStep& step, const StepInput& input, const OperatorContext& context);

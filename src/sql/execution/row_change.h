@@ -1,24 +1,20 @@
 // What the relational operators take and emit: the library's Event, whose objects are known to be rows.
 #pragma once
 
-#include <algorithm>
 #include <cstdint>
 #include <span>
 #include <utility>
 
 #include "sql/execution/row_functions.h"
 #include "sql/formats/row.h"
+#include "sql/types/scales.h"
 
 namespace highwater::sql {
 
-// Unlike ==, these tell 1.0 from 1.00, because a row is retracted by its bytes.
-inline bool has_same_scales(const Value& left, const Value& right) {
-  if (left.type() == serde::Type::decimal) return left.as_decimal().scale() == right.as_decimal().scale();
-  return std::ranges::equal(left.items(), right.items(), has_same_scales);
-}
+// Unlike ==, it tells 1.0 from 1.00, because a row is retracted by its bytes.
 inline bool same_rows(const Row* first, const Row* second) {
   if (first == nullptr || second == nullptr) return first == second;
-  return *first == *second && std::ranges::equal(*first, *second, has_same_scales);
+  return *first == *second && compare_scales(*first, *second) == 0;
 }
 
 // If a step's rows change, `new_row` replaces `old_row`, and either may be null. The two need not have anything in

@@ -7,6 +7,7 @@
 #include "sql/execution/relational_operators.h"
 #include "sql/execution/row_functions.h"
 #include "sql/formats/internal_format.h"
+#include "sql/types/scales.h"
 
 namespace highwater::sql {
 namespace {
@@ -34,15 +35,16 @@ bool has_negative_zero(const Value& value) {
 // Gives one row of a change its key and its columns.
 class RowRouter {
  public:
-  RowRouter(const ExchangeStep& step, const ProcessingLog& log)
-      : key_(step.key, log), columns_(step.columns, log), nulls_(step.nulls) {}
+  RowRouter(const ExchangeStep& step, const ProcessingLog& log, FailedRows failed)
+      : key_(row_projector(step.key, log, failed)), columns_(step.columns, log), nulls_(step.nulls) {}
 
   // The result has no new row if the row is missing or skipped.
   RowChange route(RowChange change, const Row* row) {
     change = change.adding(row);
     change.window = {};
     if (row == nullptr) return change;
-    change.key = &key_(*row);
+    change.key = map_row(key_, change, row);
+    if (change.key == nullptr) return change.adding(nullptr);
     if (std::ranges::any_of(*change.key, has_negative_zero)) {
       unsigned_key_ = *change.key;
       unsign_zeros(unsigned_key_);
@@ -57,15 +59,15 @@ class RowRouter {
   }
 
  private:
-  RowProjector key_;
+  streams::Mapper key_;
   RowProjector columns_;
   ExchangeStep::Nulls nulls_;
   Row unsigned_key_;
 };
 
-auto row_exchanger(const ExchangeStep& step, bool changes, const ProcessingLog& log) {
-  return [of_old = RowRouter(step, for_retracted_rows(log)),
-          of_new = RowRouter(step, changes ? for_added_rows(log) : log), changes, log,
+auto row_exchanger(const ExchangeStep& step, bool changes, const ProcessingLog& log, FailedRows failed) {
+  return [of_old = RowRouter(step, for_retracted_rows(log), failed),
+          of_new = RowRouter(step, changes ? for_added_rows(log) : log, failed), changes, log,
           logs = step.nulls == ExchangeStep::Nulls::log_and_skip](const RowChange& change, Output& out) mutable {
     RowChange added = of_new.route(change, change.new_row);
     // Before a join, such a row only has no partner, which is no loss.
@@ -234,6 +236,20 @@ NodeId add_revised_filter(streams::Graph& graph, NodeId input, const BoundExpr& 
   });
 }
 
+NodeId add_revised_projection(streams::Graph& graph, NodeId input, const BoundExprs& columns,
+                              const ProcessingLog& log) {
+  return transform_rows(
+      graph, input,
+      [of_old = row_projector(columns, for_retracted_rows(log)),
+       of_new = row_projector(columns, for_added_rows(log), FailedRows::left_out),
+       of_failed = row_projector(columns, [](const ProcessingError&) {})](const RowChange& change, Output& out) {
+        const Row* old_row = map_row(of_old, change, change.old_row);
+        const Row* new_row = map_row(of_new, change, change.new_row);
+        if (old_row == nullptr && new_row == nullptr) old_row = map_row(of_failed, change, change.new_row);
+        forward(out, change.replacing(old_row, new_row));
+      });
+}
+
 NodeId add_rowtime(const StepInput& input, const OperatorContext& context) {
   return transform_rows(context.graph, input.node, [row = Row()](const RowChange& change, Output& out) mutable {
     if (change.new_row == nullptr) return forward(out, change);
@@ -245,7 +261,7 @@ NodeId add_rowtime(const StepInput& input, const OperatorContext& context) {
 
 NodeId add_exchange(const ExchangeStep& step, const StepInput& input, const OperatorContext& context) {
   streams::Graph& graph = context.graph;
-  NodeId node = transform_rows(graph, input.node, row_exchanger(step, input.changes, context.log));
+  NodeId node = transform_rows(graph, input.node, row_exchanger(step, input.changes, context.log, context.failed_rows));
   if (input.changes && context.may_combine && !step.topic.empty())
     node = add_change_combiner({node, step.key.size(), step.columns.size(), true}, graph);
   if (input.changes) return step.topic.empty() ? node : repartition_changes(graph, node, step);
@@ -280,7 +296,12 @@ NodeId add_result(const Step& step, const StepInput& input, const OperatorContex
         const Row& row = change.new_row != nullptr ? *change.new_row : *change.old_row;
         std::copy_n(row.begin(), key.size(), key.begin());
         if (changes) unsign_zeros(key);
-        std::copy(row.end() - std::ssize(value), row.end(), value.begin());
+        auto next = value.begin();
+        for (const auto& [index, type] : result.numeric_keys) {
+          if (result.copies_keys) *next++ = key[index];
+          key[index] = with_full_scales(std::move(key[index]), type);
+        }
+        std::copy(row.end() - (value.end() - next), row.end(), next);
         change.key = key.empty() || (key.size() == 1 && key[0].is_null() && !result.keeps_null_key) ? nullptr : &key;
         if (change.key == nullptr && result.is_stored) {
           using enum ProcessingError::Span;

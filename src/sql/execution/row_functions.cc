@@ -33,16 +33,22 @@ class RowEvaluator {
 
   // Without an input, or for an unbound expression, the result is NULL.
   const Row& evaluate(const void* input) {
+    has_failed_ = false;
     for (std::size_t i = 0; i < result_.size(); ++i) {
       if (input != nullptr && columns_[i]) {
         result_[i] = row_at(input)[*columns_[i]];
         continue;
       }
       result_[i] = input != nullptr && expressions_[i] ? expressions_[i].evaluate(row_at(input), error_) : Value();
-      if (!error_.empty()) log_({.text = std::exchange(error_, {}), .is_of_value = true, .row = row_at(input)});
+      if (error_.empty()) continue;
+      has_failed_ = true;
+      log_({.text = std::exchange(error_, {}), .is_of_value = true, .row = row_at(input)});
     }
     return result_;
   }
+
+  // In the last call of evaluate().
+  bool has_failed() const { return has_failed_; }
 
  private:
   BoundExprs expressions_;
@@ -51,6 +57,7 @@ class RowEvaluator {
   std::vector<std::optional<std::size_t>> columns_;  // of the expressions that are only a column
   bool is_prefix_ = true;                            // they are the first columns of the input, in order
   std::string error_;
+  bool has_failed_ = false;
 };
 
 // Aggregators cannot return errors, so a failure is reported when the state is checked or serialized.
@@ -104,9 +111,11 @@ void copy_or_clear(const void* from, std::span<Value> to) {
 
 }  // namespace
 
-streams::Mapper row_projector(const BoundExprs& columns, const ProcessingLog& log) {
-  return [evaluator = RowEvaluator(columns, log)](const Event& event) mutable -> const void* {
-    return evaluator.keeps(event.value) ? event.value : &evaluator.evaluate(event.value);
+streams::Mapper row_projector(const BoundExprs& columns, const ProcessingLog& log, FailedRows failed) {
+  return [evaluator = RowEvaluator(columns, log), failed](const Event& event) mutable -> const void* {
+    if (evaluator.keeps(event.value)) return event.value;
+    const Row& row = evaluator.evaluate(event.value);
+    return evaluator.has_failed() && failed == FailedRows::left_out ? nullptr : &row;
   };
 }
 

@@ -10,7 +10,12 @@
 
 namespace highwater::sql {
 
-streams::Mapper row_projector(const BoundExprs& columns, const ProcessingLog& log);
+// A view leaves a row out while one of its values fails, because the readers of its topic would take NULL for right.
+enum class FailedRows : bool { kept, left_out };
+
+// Returns null for a row that is left out.
+streams::Mapper row_projector(const BoundExprs& columns, const ProcessingLog& log,
+                              FailedRows failed = FailedRows::kept);
 streams::Predicate row_predicate(const BoundExpr& predicate, const ProcessingLog& log);
 // The same test for a batch of a source's events. `reader` is their row_reader(), if they need one.
 streams::Selector row_selector(const BoundExpr& predicate, const streams::Mapper& reader);

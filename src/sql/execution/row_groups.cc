@@ -11,6 +11,7 @@
 #include "sql/execution/timer_queue.h"
 #include "sql/expression/gated_aggregate.h"
 #include "sql/formats/internal_format.h"
+#include "sql/types/scales.h"
 #include "streams/operators/task_context.h"
 
 namespace highwater::sql {
@@ -40,6 +41,13 @@ struct CallInputs {
   bool is_distinct;
   Row distinct_values;
 };
+
+// Gives equal arguments the same bytes.
+Row as_distinct_key(Row arguments, const GroupCall& call) {
+  for (std::size_t i = 0; i < arguments.size(); ++i)
+    arguments[i] = with_full_scales(std::move(arguments[i]), call.aggregate.arguments[i].type());
+  return arguments;
+}
 
 std::vector<CallInputs> inputs_of(const GroupStep& step, const ProcessingLog& log) {
   std::vector<CallInputs> inputs;
@@ -143,11 +151,39 @@ class GroupOperator {
   }
 
   void update_state(std::size_t call, const Row& arguments, int sign) {
-    if (calls_[call].distinct_set) {
-      start_name(call);
-      encode_internal(arguments, name_);
-      if (!count(sign, nullptr)) return;
-    }
+    if (!calls_[call].distinct_set) return apply(call, arguments, sign);
+    start_name(call);
+    if (std::ranges::any_of(calls_[call].aggregate.arguments, contains_varying_scale, &BoundExpr::type))
+      return update_numerics(call, arguments, sign);
+    encode_internal(arguments, name_);
+    if (count(sign, nullptr)) apply(call, arguments, sign);
+  }
+
+  // Equal numerics are counted by their scales. The function gets the first of those entries.
+  void update_numerics(std::size_t call, const Row& arguments, int sign) {
+    const Row key = as_distinct_key(arguments, calls_[call]);
+    encode_internal(key, name_);
+    const std::string prefix = name_;
+    const auto first_entry = [&](Row& row) {
+      const Row* found = nullptr;
+      state_.scan(prefix, [&](std::string_view name, std::string_view) {
+        if (name.starts_with(prefix))
+          found = name == prefix ? &key : &state_.decode(name.substr(prefix.size()), key.size(), row);
+        return false;
+      });
+      return found;
+    };
+    Row earlier, later;
+    const Row* before = first_entry(earlier);
+    if (compare_scales(arguments, key) != 0) encode_internal(arguments, name_);
+    if (!count(sign, nullptr)) return;
+    const Row* after = first_entry(later);
+    if (same_rows(before, after)) return;
+    if (before != nullptr) apply(call, *before, -1);
+    if (after != nullptr) apply(call, *after, 1);
+  }
+
+  void apply(std::size_t call, const Row& arguments, int sign) {
     const Aggregate& function = *calls_[call].aggregate.function;
     const Result<void> done =
         sign > 0 ? function.add(states_[call], arguments) : function.undo(states_[call], arguments);
@@ -158,6 +194,10 @@ class GroupOperator {
     if (arguments[0].is_null()) return;
     const std::size_t prefix_size = start_name(call);
     append_ordered(name_, arguments[0], {.descends = calls_[call].extreme == GroupCall::Extreme::maximum});
+    // A result must have the scale of a present row.
+    if (const Type& type = calls_[call].aggregate.arguments[0].type();
+        has_varying_scale(type) && arguments[0].as_decimal().scale() < type.scale())
+      append_number(name_, arguments[0].as_decimal().scale());
     if (!count(sign, &arguments)) return;
     if (sign > 0) return update_state(call, arguments, sign);
     if (arguments[0] != states_[call]) return;
@@ -190,6 +230,7 @@ class DistinctOperator {
       : context_(context),
         state_(context, step.store + "-distinct", step.expiry),
         window_(step.window),
+        calls_(step.calls),
         inputs_(inputs_of(step, log)) {
     std::map<std::size_t, std::vector<std::size_t>> sets;
     for (std::size_t i = 0; i < step.calls.size(); ++i)
@@ -227,7 +268,7 @@ class DistinctOperator {
     for (const std::vector<std::size_t>& calls : sets_) {
       name_.clear();
       append_number(name_, static_cast<std::int64_t>(calls[0]));
-      encode_internal(inputs_[calls[0]].arguments_of(row), name_);
+      encode_internal(as_distinct_key(inputs_[calls[0]].arguments_of(row), calls_[calls[0]]), name_);
       seen_ = state_.get(name_);
       seen_.resize(calls.size());
       bool has_changed = false;
@@ -244,6 +285,7 @@ class DistinctOperator {
   streams::ProcessorContext& context_;
   KeyedState state_;
   std::optional<WindowClause> window_;
+  std::vector<GroupCall> calls_;
   std::vector<CallInputs> inputs_;
   std::vector<std::vector<std::size_t>> sets_;
   Row row_;

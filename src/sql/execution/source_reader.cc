@@ -17,7 +17,7 @@ Value header_value(const streams::Header& header) { return header.value ? Value:
 class ColumnReader {
  public:
   ColumnReader(const Columns& keys, const Columns& decoded, const Column& column) : header_key_(column.header_key) {
-    for (const auto& [part, columns] : {std::pair{Part::key, &keys}, {Part::value, &decoded}}) {
+    for (const auto& [part, columns] : {std::pair{Part::value, &decoded}, {Part::key, &keys}}) {
       part_ = part;
       index_ = static_cast<std::size_t>(std::ranges::find(*columns, column.name, &Column::name) - columns->begin());
       if (index_ < columns->size()) return;

@@ -9,10 +9,13 @@
 #include "sql/execution/captured_table.h"
 #include "sql/execution/fault_ledger.h"
 #include "sql/execution/recomputed_rows.h"
+#include "sql/execution/scale_header.h"
 #include "sql/execution/source_reader.h"
 #include "sql/execution/union_cycles.h"
 #include "sql/formats/change_event_format.h"
+#include "sql/formats/internal_format.h"
 #include "sql/plan/change_events.h"
+#include "sql/plan/generated_columns.h"
 #include "sql/plan/shared_topics.h"
 #include "streams/operators/topics.h"
 
@@ -80,11 +83,53 @@ NodeId with_row_faults(const PlanGraph& part, NodeId records, const Source& sour
   });
 }
 
+// The rows have the columns `stored`, which begin with those that are read. It follows the table's copy, because an
+// event may lack a large input.
+SqlResult<NodeId> with_generated_values(const PlanGraph& part, NodeId rows, const ReadStep& read,
+                                        const Columns& stored) {
+  std::vector<std::pair<std::size_t, BoundExpr>> generated;
+  for (std::size_t i = 0; i < read.columns.size(); ++i) {
+    if (stored[i].generation.expression.empty()) continue;
+    HW_ASSIGN(const BoundExpr value, bind_generation(*read.source, stored[i].generation, stored));
+    generated.emplace_back(i, value);
+  }
+  if (generated.empty()) return rows;
+  return part.graph.transform(rows, [generated, row = Row(), width = read.columns.size(), log = part.log,
+                                     topic = read.source->topic](Event event, streams::Output& out) mutable {
+    if (event.value == nullptr) return out.forward(event);
+    std::string error;
+    row = row_at(event.value);
+    for (const auto& [index, value] : generated) row[index] = value.evaluate(row_at(event.value), error);
+    if (!error.empty()) return log({.text = error, .topic = topic, .is_of_value = true});
+    row.resize(width);
+    event.value = &row;
+    out.forward(event);
+  });
+}
+
+SqlResult<StepOutput> add_captured_rows(const PlanGraph& part, NodeId events, const ReadStep& read, const Step& step) {
+  const Columns stored = with_generation_inputs(*read.source, read.columns);
+  streams::Mapper reader = row_reader(*read.source, decoded_columns(*read.source, stored), stored);
+  if (!part.plan.rules.layout.has_full_scales) reader = with_key_scales(std::move(reader), stored);
+  streams::Format format = part.stored_format(step);
+  if (stored.size() > read.columns.size()) format.value = internal_codec(stored.size());
+  const CapturedTable table{read.source, captured_table_name(part, step), std::move(reader), stored.size(),
+                            format,      part.shared.context.faults};
+  HW_ASSIGN(const NodeId rows,
+            with_generated_values(part, add_captured_table(table, events, part.operators()), read, stored));
+  return StepOutput{rows};
+}
+
+// The state of earlier releases has numerics filled up.
+streams::Mapper scaled_reader(const Plan& plan, streams::Mapper reader, const Columns& columns) {
+  return plan.rules.layout.has_full_scales ? std::move(reader) : with_stated_scales(std::move(reader), columns);
+}
+
 SqlResult<StepOutput> read_topic(const PlanGraph& part, const ReadStep& read, const Step& step) {
   const Plan& plan = part.plan;
   const Source& source = *read.source;
   const RegistryPtr& registry = part.shared.context.registry;
-  const Columns decoded = decoded_columns(source, read.columns);
+  const Columns decoded = decoded_columns(source, with_generation_inputs(source, read.columns));
   HW_ASSIGN(auto timestamp, timestamp_extractor(source, decoded));
   const bool is_captured = reads_change_events(plan, source);
   if (is_captured) timestamp = for_change_events(std::move(timestamp));
@@ -101,15 +146,11 @@ SqlResult<StepOutput> read_topic(const PlanGraph& part, const ReadStep& read, co
   if (source.disorder > 0 && !plan.rules.layout.lacks_delay_stores && !read.ignores_time)
     part.graph.declare_disorder(node, Milliseconds(source.disorder));
   if (!part.shared.query.recomputed.empty()) part.graph.start_at(node, start_positions(plan, source.topic));
-  if (is_captured) {
-    const CapturedTable table{
-        read.source,         captured_table_name(part, step), row_reader(source, decoded, read.columns),
-        read.columns.size(), part.stored_format(step),        part.shared.context.faults};
-    return StepOutput{add_captured_table(table, node, part.operators())};
-  }
+  if (is_captured) return add_captured_rows(part, node, read, step);
   node = with_row_faults(part, node, source);
   streams::Mapper reader;
   if (schema_text(decoded) != schema_text(read.columns)) reader = row_reader(source, decoded, read.columns);
+  reader = scaled_reader(plan, std::move(reader), read.columns);
   if (reader) node = map_stream(part.graph, node, reader);
   if (part.shared.query.routes.contains(source.topic)) return route(part, node, source, step);
   return StepOutput{.node = node, .source_reader = std::make_optional(std::move(reader))};
@@ -119,8 +160,8 @@ SqlResult<StepOutput> read_rows(const PlanGraph& part, const ReadStep& read, con
   const Source& source = *read.source;
   const auto built = part.shared.tables.find(source.name);
   if (built == part.shared.tables.end()) return read_topic(part, read, step);
-  return StepOutput{
-      map_stream(part.graph, built->second, row_reader(source, source.columns_of(RecordPart::value), read.columns))};
+  streams::Mapper reader = row_reader(source, source.columns_of(RecordPart::value), read.columns);
+  return StepOutput{map_stream(part.graph, built->second, scaled_reader(part.plan, std::move(reader), read.columns))};
 }
 
 }  // namespace
@@ -164,7 +205,8 @@ StepOutput add_repartition(const PlanGraph& part, const RepartitionStep& reparti
   return {follows_read ? with_table_delay(part, moved, rows) : moved};
 }
 
-SqlResult<NodeId> with_result_time(const PlanGraph& part, NodeId rows, const Source& target) {
+SqlResult<NodeId> as_records(const PlanGraph& part, NodeId rows, const Source& target) {
+  rows = add_scale_header(part.graph, rows, part.plan, target);
   HW_ASSIGN(const auto extract, timestamp_extractor(target, target.columns_of(RecordPart::value)));
   if (!extract) return rows;
   return part.graph.transform(rows, [extract, log = part.log](Event event, streams::Output& out) {
@@ -180,7 +222,7 @@ SqlResult<NodeId> with_result_time(const PlanGraph& part, NodeId rows, const Sou
 
 SqlResult<void> add_sink(const PlanGraph& part, NodeId rows, const Source& target) {
   const ExecutionContext& context = part.shared.context;
-  HW_ASSIGN(const NodeId node, with_result_time(part, rows, target));
+  HW_ASSIGN(const NodeId node, as_records(part, rows, target));
   const streams::Format format = with_pass_through(topic_format(target, context.registry), part.passed);
   const std::string& topic = context.sink_topic.empty() ? target.topic : context.sink_topic;
   const NodeId sink = part.graph.name(part.graph.sink(node, topic, format), "SINK");

@@ -10,6 +10,7 @@
 #include "sql/execution/fault_ledger.h"
 #include "sql/execution/key_order.h"
 #include "sql/execution/pass_through.h"
+#include "sql/execution/scale_header.h"
 #include "sql/execution/source_reader.h"
 #include "sql/execution/step_builder.h"
 #include "sql/execution/task_steps.h"
@@ -120,7 +121,7 @@ SqlResult<void> add_recomputed_tables(const Plan& plan, SharedGraph& shared) {
     PlanGraph table(*found->second.plan, shared,
                     fmt::format("recomputed-{}-", std::distance(tables.begin(), found) + 1));
     HW_TRY(add_steps(table));
-    HW_ASSIGN(shared.tables[source->name], with_result_time(table, table.outputs.back().node, *found->second.table));
+    HW_ASSIGN(shared.tables[source->name], as_records(table, table.outputs.back().node, *found->second.table));
   }
   return {};
 }
@@ -158,8 +159,13 @@ TableView table_view(const Plan& plan, const Source& target, const StoredRows& s
   streams::order_keys(graph, store.name, {order->name(), append});
   Columns stored = target.columns;
   std::erase_if(stored, [](const Column& column) { return column.role == ColumnRole::key; });
+  const Columns copies = copied_key_columns(plan, target), readable = target.readable_columns();
+  stored.insert(stored.begin(), copies.begin(), copies.end());
+  streams::Mapper reader = row_reader(target, stored, readable);
+  if (plan.rules.layout.has_full_scales) reader = with_stated_scales(std::move(reader), readable);
+  if (copies.empty()) reader = with_key_scales(std::move(reader), readable);
   std::vector<streams::Mapper> mappers = store.mappers;
-  mappers.push_back(row_reader(target, stored, target.readable_columns()));
+  mappers.push_back(std::move(reader));
   const auto read = [mappers](Event event) {
     for (const streams::Mapper& mapper : mappers) {
       if (event.value != nullptr) event.value = mapper(event);

@@ -128,9 +128,9 @@ NodePtr quotient_node(const NodePtr& left, const NodePtr& right) {
   const int needed = 16 + 4 * ((a.scale() + 3) / 4 + (whole_digits_of(right) + 3) / 4);
   const int scale = std::max({std::min(needed, max_quotient_scale), a.scale(), b.scale()});
   const Type type = varying_decimal(a.precision() - a.scale() + b.scale(), scale);
-  return binary_node(type, left, right, [a, b, scale](EvalFrame& frame, const Value& first, const Value& second) {
-    const serde::Decimal dividend = significant_digits(first, a);
-    const serde::Decimal divisor = significant_digits(second, b);
+  return binary_node(type, left, right, [scale](EvalFrame& frame, const Value& first, const Value& second) {
+    const serde::Decimal dividend = first.as_decimal();
+    const serde::Decimal divisor = second.as_decimal();
     const auto result =
         dividend.divide(divisor, std::min(quotient_scale(dividend, divisor), scale), serde::Rounding::half_up);
     return result ? Value::decimal(*result) : frame.fail(division_by_zero);
@@ -141,12 +141,10 @@ NodePtr quotient_node(const NodePtr& left, const NodePtr& right) {
 NodePtr varying_operation_node(char op, const NodePtr& left, const NodePtr& right) {
   const Type type =
       decimal_result_type(op, left->type(), right->type()).with_database_type({DatabaseType::Kind::varying_scale});
-  return binary_node(
-      type, left, right,
-      [op, a = left->type(), b = right->type()](EvalFrame& frame, const Value& first, const Value& second) {
-        const auto result = decimal_operation(op, significant_digits(first, a), significant_digits(second, b), 0);
-        return result ? Value::decimal(*result) : frame.fail(division_by_zero);
-      });
+  return binary_node(type, left, right, [op](EvalFrame& frame, const Value& first, const Value& second) {
+    const auto result = decimal_operation(op, first.as_decimal(), second.as_decimal(), 0);
+    return result ? Value::decimal(*result) : frame.fail(division_by_zero);
+  });
 }
 
 // An interval times a fraction, or divided by one. PostgreSQL rounds to microseconds, which are then cut off.

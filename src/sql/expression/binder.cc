@@ -28,6 +28,7 @@
 #include "sql/types/database_type.h"
 #include "sql/types/microseconds.h"
 #include "sql/types/planner_casts.h"
+#include "sql/types/scales.h"
 
 namespace highwater::sql {
 namespace {
@@ -53,23 +54,41 @@ NodePtr full_scales_node(const NodePtr& node) {
                     [type = node->type()](EvalFrame&, const Value& value) { return with_full_scales(value, type); });
 }
 
-// Gives the numbers among which it chooses their common type, but leaves each its scale.
-void keep_chosen_scales(const Expr& expr, Nodes& operands, const ExpressionRules& rules) {
-  if (!rules.is_postgres || rules.has_full_scales) return;
+// The state of earlier releases has each numeric filled up, and their queries computed without those zeros.
+NodePtr unfilled_node(const NodePtr& node, const ExpressionRules& rules) {
+  if (!rules.has_full_scales || !rules.is_postgres || !contains_varying_scale(node->type())) return node;
+  return map_values(node, node->type(),
+                    [type = node->type()](EvalFrame&, const Value& value) { return with_scales(value, type); });
+}
+
+NodePtr refilled_node(const NodePtr& node, const ExpressionRules& rules) {
+  const bool may_lack_zeros = rules.has_full_scales && rules.is_postgres && !node->column();
+  return may_lack_zeros && node->type().contains(TypeKind::decimal) ? full_scales_node(node) : node;
+}
+
+// Gives the numbers among which an operator chooses their common type, but leaves each its scale.
+SqlResult<void> keep_chosen_scales(const Expr& expr, Nodes& operands) {
   const OperandIndexes group = operand_groups(expr, operands.size()).chosen;
   Nodes chosen;
+  for (const std::size_t index : group) chosen.push_back(operands[index]);
+  Type common = coerce_list(chosen).value_or(Type());
+  for (const std::size_t index : group) common = holding_scales(common, operands[index]->type());
+  if (!has_varying_scale(scalar_of(common))) return {};
   for (const std::size_t index : group) {
-    const Type& type = operands[index]->type();
-    if (type.kind() > TypeKind::decimal || is_duration(type) || is_calendar_interval(type)) return;
-    chosen.push_back(operands[index]);
+    HW_ASSIGN(const NodePtr converted, coerce(operands[index], common));
+    operands[index] = retyped(converted, {DatabaseType::Kind::varying_scale});
   }
-  const Type common = coerce_list(chosen).value_or(Type());
-  if (!common.is(TypeKind::decimal)) return;
-  for (const std::size_t index : group)
-    operands[index] =
-        map_values(operands[index], common, [own = operands[index]->type()](EvalFrame&, const Value& number) {
-          return Value::decimal(significant_digits(number, own));
-        });
+  return {};
+}
+
+// The same for a function whose result has the common type of some arguments.
+void keep_argument_scales(SignatureMatch& match, const Nodes& nodes) {
+  const auto is_shared = [&](const Type& type) { return scalar_of(type) == scalar_of(match.result); };
+  for (std::size_t i = 0; i < nodes.size(); ++i)
+    if (is_shared(match.types[i])) match.result = holding_scales(match.result, nodes[i]->type());
+  for (Type& type : match.types)
+    if (has_varying_scale(scalar_of(match.result)) && is_shared(type))
+      type = type.with_database_type({DatabaseType::Kind::varying_scale});
 }
 
 bool is_constant_node(const NodePtr& node) { return node->constant() != nullptr; }
@@ -100,6 +119,8 @@ SqlResult<ResolvedFunction> resolve_and_coerce(const Expr& call, Nodes& nodes, c
   HW_ASSIGN(ResolvedFunction function, is_system_call(call, system) ? resolve_system_call(call, nodes, *system)
                                                                     : resolve(call, describe_arguments(call, nodes)));
   function.match.zone = rules.zone;
+  function.match.has_full_scales = rules.has_full_scales;
+  if (rules.keeps_scales()) keep_argument_scales(function.match, nodes);
   for (std::size_t i = 0; i < nodes.size(); ++i) {
     const std::string_view parameter = function.match.parameters[i];
     if (parameter == "PATH" && nodes[i]->type().is(TypeKind::string)) nodes[i] = split_array(nodes[i]);
@@ -246,7 +267,7 @@ class Binder {
     if (expr.kind == ExprKind::outer_value)
       return make_node(expr.outer->type, [outer = expr.outer](EvalFrame& /*frame*/) { return outer->value; });
     if (const auto slot = scope_.find && !is_literal(expr) ? scope_.find(expr) : std::nullopt) {
-      const NodePtr column = make_column_node(type_under_rules(slot->type, rules_), slot->index);
+      const NodePtr column = unfilled_node(make_column_node(type_under_rules(slot->type, rules_), slot->index), rules_);
       return read_interval_column(read_time_column(column), rules_);
     }
     auto node = expr.kind == ExprKind::call ? bind_scalar_call(expr) : bind_operator(expr);
@@ -255,14 +276,19 @@ class Binder {
     if (node && expr.kind == ExprKind::cast && is_planner_cast(expr.type->name)) return node;
     if (expr.kind == ExprKind::call && (expr.text == sort_key_function || expr.text == collate_function)) return node;
     if (node) node = with_result_precision(expr, *node, rules_);
-    if (node && rules_.has_full_scales && has_varying_scale((*node)->type())) node = full_scales_node(*node);
+    if (node && rules_.has_full_scales && contains_varying_scale((*node)->type()))
+      node = unfilled_node(full_scales_node(*node), rules_);
+    if (node && keeps_padding(expr, (*node)->type(), rules_)) return node;
     if (!node || (rules_.is_postgres && (*node)->type().database_type().is_computable())) return node;
     return (*node)->type().is_own_type() ? *node : without_database_type(*node);
   }
 
   // For a value that may be stored.
   SqlResult<NodePtr> bind_result(const Expr& expr) {
-    HW_ASSIGN(const NodePtr node, bind(expr));
+    HW_ASSIGN(NodePtr node, bind(expr));
+    if (rules_.has_full_scales && contains_varying_scale(node->type()) && scope_.find && !is_literal(expr))
+      if (const std::optional<Slot> stored = scope_.find(expr)) node = make_column_node(node->type(), stored->index);
+    node = refilled_node(node, rules_);
     if (!rules_.has_millisecond_times || !contains_microseconds(node->type())) return node;
     if (node->constant() != nullptr) return whole_milliseconds(node);
     const std::optional<Slot> slot = scope_.find ? scope_.find(expr) : std::nullopt;
@@ -297,7 +323,7 @@ class Binder {
                                                  "JSON_BUILD_OBJECT"};
     if (std::ranges::count(writing_text, call.text) > 0)
       for (NodePtr& operand : operands) operand = with_object_names(operand, scope_);
-    adapt_database_operands(call, operands);
+    adapt_database_operands(call, operands, rules_);
     if (call.text.starts_with("JSONB_CONTAIN") || call.text == "ARRAYS_OVERLAP") read_quoted_array(call, operands);
     HW_ASSIGN(const Type adapted, adapt_typed_operands(call, operands, rules_));
     const NodePtr first = operands.empty() ? nullptr : operands[0];
@@ -305,7 +331,7 @@ class Binder {
     HW_ASSIGN(const NodePtr choice, bind_keyed_choice(call, operands, rules_));
     if (choice) return fold(choice, operands);
     if (NodePtr node = bind_case_mapping(call, operands, rules_)) return node;
-    if (call.text == "COALESCE") keep_chosen_scales(call, operands, rules_);
+
     if (rules_.is_standard && (call.text == "CONCAT" || call.text == "CONCAT_WS")) convert_concatenated(operands, call);
     if (call.text == "DATE_PART" && operands.size() == 2 &&
         !(rules_.is_postgres && is_interval_type(operands[1]->type())))
@@ -459,7 +485,7 @@ class Binder {
     }
     if (const std::string_view name = json_function_for(expr, operands); !name.empty())
       return call_json_function(name, expr, operands);
-    adapt_database_operands(expr, operands);
+    adapt_database_operands(expr, operands, rules_);
     HW_ASSIGN(const Type adapted, adapt_typed_operands(expr, operands, rules_));
     if (expr.kind == ExprKind::comparison || expr.kind == ExprKind::between) HW_TRY(read_time_literals(expr, operands));
     HW_ASSIGN(const DatabaseType inherited, adapt_to_postgres(expr, operands));
@@ -468,7 +494,9 @@ class Binder {
       adapt_literals(expr, operands);
     HW_TRY(expr.kind == ExprKind::like ? fold_like_operands(operands, rules_)
                                        : use_comparison_keys(expr, operands, rules_));
-    if (expr.kind != ExprKind::make_array) keep_chosen_scales(expr, operands, rules_);
+    if (rules_.keeps_scales()) HW_TRY(keep_chosen_scales(expr, operands));
+    if (expr.kind == ExprKind::cast && expr.type->name == "STRING" && expr.text.empty())
+      operands[0] = refilled_node(operands[0], rules_);
     HW_ASSIGN(const NodePtr node, build(expr, operands));
     if (expr.kind == ExprKind::lambda_variable) return node;
     return with_typed_result(inheriting(fold(node, operands), inherited), adapted);
@@ -683,6 +711,8 @@ class Binder {
 
 // Null unless the rules have another function than the built-in one.
 AggregatePtr replaced_aggregate(std::string_view name, std::span<const Type> inputs, const ExpressionRules& rules) {
+  if (rules.keeps_scales() && inputs.size() == 1 && has_varying_scale(inputs[0]))
+    return aggregate_of_numerics(name, inputs[0]);
   if (rules.is_postgres) return postgres_aggregate(name, inputs);
   const bool is_decimal_mean = name == "AVG" && inputs.size() == 1 && inputs[0].is(TypeKind::decimal);
   return rules.postgres_literals && is_decimal_mean ? decimal_mean(inputs[0]) : nullptr;
@@ -756,7 +786,7 @@ SqlResult<BoundExpr> bind_expression(const Expr& expr, const Scope& scope) {
 SqlResult<BoundExpr> bind_table_function(const Expr& call, const Scope& scope) {
   Binder binder(scope);
   SqlResult<NodePtr> rows = binder.bind_function(call);
-  if (rows) rows = with_derived_collation(*rows, binder.collation(), scope.rules);
+  if (rows) rows = with_derived_collation(refilled_node(*rows, scope.rules), binder.collation(), scope.rules);
   return finish_binding(call, std::move(rows));
 }
 

@@ -16,6 +16,7 @@
 #include "sql/types/interval_value.h"
 #include "sql/types/microseconds.h"
 #include "sql/types/postgres_output.h"
+#include "sql/types/scales.h"
 #include "sql/types/system_type.h"
 
 namespace highwater::sql {
@@ -36,8 +37,14 @@ constexpr std::pair<std::string_view, TypeKind> type_synonyms[] = {{"BOOL", Type
                                                                    {"TIMESTAMP_LTZ", TypeKind::timestamp},
                                                                    {"TIMESTAMP WITH TIME ZONE", TypeKind::timestamp}};
 
+// See cast_to_numeric().
+bool is_planned_numeric(const TypeName& name) { return name.name == "NUMERIC" && name.parameters.size() == 2; }
+
 // A custom type comes first, since its name may be older than the synonym.
 SqlResult<Type> cast_target(const TypeName& name, const Type& from, const CustomTypes& types) {
+  if (is_planned_numeric(name))
+    return varying_decimal(static_cast<int>(name.parameters[0] - name.parameters[1]),
+                           static_cast<int>(name.parameters[1]));
   SqlResult<Type> type = resolve_type(name, types);
   if (type) return type;
   if (name.name == "NUMERIC") {
@@ -103,6 +110,7 @@ Type with_written_precision(const Type& to, const TypeName& name, const Type& fr
 }
 
 SqlResult<Type> postgres_target(const TypeName& name, const Type& from, const CustomTypes& types) {
+  if (is_planned_numeric(name)) return cast_target(name, from, types);
   if (SqlResult<Type> type = resolve_type(name, types)) {
     const bool stays_in_utc = from.is(TypeKind::timestamp) && !from.database_type().is_computable();
     return type->is(TypeKind::timestamp) && !stays_in_utc ? local_time_type() : *type;
@@ -158,10 +166,9 @@ std::optional<Value> converted_number(Value value, const Type& from, const Type&
     Value result = wrap_integer(to.kind(), static_cast<std::uint64_t>(whole.value_or(0)));
     return whole == result.as_int() ? std::optional(std::move(result)) : std::nullopt;
   }
-  std::optional<serde::Decimal> number =
+  const std::optional<serde::Decimal> number =
       from.is(TypeKind::float64) ? decimal_of_float(value.as_double(), from) : value.as_decimal();
-  if (number) number = number->with_scale(to.scale(), serde::Rounding::half_up);
-  return number && number->precision() <= to.precision() ? number.transform(Value::decimal) : std::nullopt;
+  return number ? decimal_value(*number, to, serde::Rounding::half_up) : std::nullopt;
 }
 
 // The target is primitive, and the value is not NULL.
@@ -171,18 +178,13 @@ std::optional<Value> postgres_value(const Value& value, const Type& from, const 
     append_typed_output(text, value, from, zone);
     return Value::string(text);
   }
-  if (from.is(TypeKind::string) && has_varying_scale(to)) {
-    const std::optional<Value> number = read_postgres_text(value, to, zone);
-    const std::optional<serde::Decimal> written = serde::Decimal::parse(trim_controls(value.as_string()));
-    if (!number || !written || written->scale() >= to.scale()) return number;
-    return written->with_scale(std::max(written->scale(), 0)).transform(Value::decimal);
-  }
   if (from.is(TypeKind::string)) return read_postgres_text(value, to, zone);
   return from.is_temporal() ? converted_time(value, from, to, zone) : converted_number(value, from, to);
 }
 
 bool keeps_values(const Type& from, const Type& to, const TimeZone& zone) {
-  if (!from.has_form_of(to) || (is_real(to) && !is_real(from))) return false;
+  if (!from.has_form_of(to) || (is_real(to) && !is_real(from)) || (has_varying_scale(from) && !has_varying_scale(to)))
+    return false;
   const bool changes_zone = is_instant(from) ? is_local_time(to) : is_local_time(from) && is_instant(to);
   return !changes_zone || zone.id() == "UTC";
 }
@@ -290,7 +292,8 @@ SqlResult<NodePtr> bind_postgres_cast(const Expr& cast, const NodePtr& operand, 
   to = with_written_precision(to, *cast.type, from);
   if (to.is(TypeKind::string) && object_type_of(from))
     return postgres_conversion(with_object_names(operand, scope), to, zone);
-  if (name == "NUMERIC" && from.is(TypeKind::string) && operand->constant() != nullptr) {
+  if (name == "NUMERIC" && !is_planned_numeric(*cast.type) && from.is(TypeKind::string) &&
+      operand->constant() != nullptr) {
     const NodePtr number = operand->constant()->is_null() ? nullptr : number_literal(operand->constant()->as_string());
     if (number) to = Type::decimal(number->type().precision(), number->type().scale());
   }

@@ -95,12 +95,12 @@ NodePtr bind_case_mapping(const Expr& call, const Nodes& operands, const Express
   if (!is_upper && !is_lower && call.text != "INITCAP") return nullptr;
   if (!rules.is_postgres || rules.has_utf16_order || operands.size() != 1 || !is_text(operands[0]->type()))
     return nullptr;
-  const Collator::Mapping mapping =
-      case_mapping(prevailing(operands[0]->type().collation(), {rules.collation}).name, is_upper   ? WantedCase::upper
-                                                                                        : is_lower ? WantedCase::lower
-                                                                                                   : WantedCase::title);
+  const std::string collation = prevailing(operands[0]->type().collation(), {rules.collation}).name;
+  const Collator::Mapping mapping = case_mapping(collation, is_upper   ? WantedCase::upper
+                                                            : is_lower ? WantedCase::lower
+                                                                       : WantedCase::title);
   if (!mapping) return nullptr;
-  if (rules.has_library_keys) *rules.has_library_keys = true;
+  if (rules.has_library_keys && collation.contains("-x-icu")) *rules.has_library_keys = true;
   return map_values(operands[0], TypeKind::string, [mapping](EvalFrame& frame, const Value& text) {
     return frame.charge(Value::string(mapping(text.as_string())));
   });

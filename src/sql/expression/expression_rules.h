@@ -42,6 +42,7 @@ struct ExpressionRules {
   TimeZone zone;          // in which instants have dates and hours
 
   // Whether json, jsonb, uuid and smallint are types of their own.
+  bool keeps_scales() const { return is_postgres && !has_full_scales; }
   bool has_captured_types() const { return is_postgres && !has_text_types; }
   bool orders_arrays() const { return is_postgres && !has_utf16_order; }
 

@@ -43,7 +43,10 @@ SqlResult<OverFunction> bind_neighbour(const Expr& call, const Scope& scope) {
       function.arguments.push_back(plain);
       continue;
     }
-    const ExprPtr cast = make_expr({.kind = ExprKind::cast, .args = {value}, .type = std::make_shared<TypeName>(type)});
+    const ExprPtr cast =
+        has_varying_scale(either.type())
+            ? cast_to_numeric(value, either.type())
+            : make_expr({.kind = ExprKind::cast, .args = {value}, .type = std::make_shared<TypeName>(type)});
     HW_ASSIGN(function.arguments.emplace_back(), bind_expression(*cast, scope));
   }
   return function;

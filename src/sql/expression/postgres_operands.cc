@@ -295,6 +295,7 @@ NodePtr with_nullif_type(const NodePtr& result, const NodePtr& operand, const Ti
                        (first.is_numeric() && first.kind() <= TypeKind::decimal &&
                         common.kind() <= std::max(first.kind(), TypeKind::bigint));
   if (is_kept) return postgres_conversion(result, first, zone);
+  if (has_varying_scale(common)) return result;
   return common.database_type().is_computable() && first.is_numeric() ? retyped(result, {}) : result;
 }
 

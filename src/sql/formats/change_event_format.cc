@@ -3,8 +3,10 @@
 #include <fmt/core.h>
 
 #include <algorithm>
+#include <charconv>
 #include <cmath>
 
+#include "common/foundation/base/whole_number.h"
 #include "serde/cdc/column_types.h"
 #include "serde/cdc/headers.h"
 #include "serde/cdc/placeholder.h"
@@ -18,6 +20,7 @@
 #include "sql/types/collation.h"
 #include "sql/types/database_type.h"
 #include "sql/types/microseconds.h"
+#include "sql/types/scales.h"
 
 namespace highwater::sql {
 namespace {
@@ -88,11 +91,15 @@ serde::Result<Value> convert_captured(const Value& value, const serde::Schema& w
 }
 
 // Gives a numeric the scale that the event has.
-void restore_scale(const cdc::Member& member, Value& value) {
-  if (value.type() != serde::Type::decimal || !cdc::is_variable_decimal(member.schema)) return;
-  const std::optional<serde::Decimal> written = cdc::variable_decimal(member.value);
-  if (written && written->scale() >= 0 && written->scale() < value.as_decimal().scale())
-    value = Value::decimal(*written);
+void restore_scale(const Value& sent, const serde::Schema& schema, Value& value) {
+  if (value.type() == serde::Type::array && sent.size() == value.size())
+    for (std::size_t i = 0; i < sent.size(); ++i)
+      restore_scale(sent[i], cdc::item_schema(schema, 0), value.mutable_items()[i]);
+  if (value.type() != serde::Type::decimal) return;
+  const std::optional<serde::Decimal> written =
+      cdc::is_variable_decimal(schema) ? cdc::variable_decimal(sent) : sent.as_decimal();
+  if (written && *written == value.as_decimal() && written->scale() < value.as_decimal().scale())
+    value = Value::decimal(written->with_scale(std::max(written->scale(), 0)).value_or(*written));
 }
 
 bool would_be_rounded(const cdc::Member& member, const serde::Schema& target) {
@@ -142,6 +149,21 @@ DatabaseType stated_type(std::span<const cdc::ColumnType> stated, std::string_vi
     found = std::ranges::find_if(stated, [&](const auto& it) { return serde::equal_ignoring_case(it.field, column); });
   return found == stated.end() || found->type.starts_with(collation_prefix) ? DatabaseType()
                                                                             : parse_database_type(found->type);
+}
+
+// Nothing unless the entry is of a column that the events lack.
+std::optional<Generation> stated_generation(std::string_view entry) {
+  constexpr std::string_view prefix = "generated:";
+  if (!entry.starts_with(prefix)) return entry == "absent" ? std::optional(Generation()) : std::nullopt;
+  entry.remove_prefix(prefix.size());
+  const std::size_t end = std::min(entry.find(':'), entry.size());
+  Generation generation{.place = whole_number<std::size_t>(entry.substr(0, end)).value_or(0)};
+  for (std::size_t at = end + 1; at + 2 <= entry.size(); at += 2) {
+    unsigned char byte = 0;
+    std::from_chars(&entry[at], entry.data() + at + 2, byte, 16);
+    generation.expression += static_cast<char>(byte);
+  }
+  return generation;
 }
 
 std::string stated_enum_name(std::span<const cdc::ColumnType> stated, std::string_view column) {
@@ -212,6 +234,9 @@ Columns with_database_types(Columns columns, const serde::TypedValue& row, std::
     if (is_mysql && column.type.is(TypeKind::string)) type = mysql_type(type, written);
     column.type = column.type.with_database_type(type);
   }
+  for (const auto& [field, type] : stated)
+    if (const std::optional<Generation> generation = stated_generation(type))
+      columns.push_back({.name = upper_case(field), .generation = *generation});
   for (Column& column : columns)
     if (const Collation collation = stated_collation(stated, column.name); !collation.name.empty())
       column.type = column.type.with_collation(collation);
@@ -225,6 +250,7 @@ class ChangeEventCodec final : public RowCodec, public streams::HeaderCodec {
     for (const Column& column : source.columns) declared_.push_back(column.name);
     for (const Column& column : columns) fields_.push_back({column.name, to_schema(column.type)});
     for (const Column& column : columns) types_.push_back(column.type);
+    for (const Column& column : columns) generated_.push_back({column.generation.expression});
     for (const Column& column : columns) paddings_.push_back({column.type.database_type().kind});
   }
 
@@ -257,10 +283,21 @@ class ChangeEventCodec final : public RowCodec, public streams::HeaderCodec {
     bool is_stated = false;  // by the current event
   };
 
+  struct Generated {
+    std::string expression;    // empty for other columns
+    bool has_changed = false;  // by the current event
+  };
+
   void read_stated_types(std::string_view header) {
     if (header == stated_types_) return;
     stated_types_ = header;
     const std::vector<cdc::ColumnType> stated = cdc::parse_column_types(header);
+    for (std::size_t i = 0; i < fields_.size(); ++i)
+      generated_[i].has_changed = std::ranges::any_of(stated, [&](const cdc::ColumnType& it) {
+        const std::optional<Generation> now = stated_generation(it.type);
+        return now && serde::equal_ignoring_case(it.field, fields_[i].name) &&
+               now->expression != generated_[i].expression;
+      });
     for (std::size_t i = 0; i < fields_.size(); ++i)
       paddings_[i].is_stated = stated_type(stated, fields_[i].name).kind == DatabaseType::Kind::padded;
   }
@@ -334,6 +371,12 @@ class ChangeEventCodec final : public RowCodec, public streams::HeaderCodec {
     }
     for (std::size_t i = 0; i < fields.size(); ++i) {
       const std::optional<std::size_t> index = captured_member(written, fields[i].name);
+      if (unwraps_ && !generated_[i].expression.empty()) {
+        if (index || generated_[i].has_changed)
+          problem_ = fmt::format("column {}: its generation has changed. Create the table and its views again",
+                                 fields_[i].name);
+        continue;
+      }
       if (unwraps_) note_presence(i, index.has_value(), written);
       if (!index) continue;
       const cdc::Member member = cdc::member_of(written.value, written.schema, *index);
@@ -348,7 +391,8 @@ class ChangeEventCodec final : public RowCodec, public streams::HeaderCodec {
         problem_ = fmt::format("column {}: {}{}", fields[i].name, value.error().text,
                                part_ == RecordPart::key ? "" : misfit_remedy);
       row[i] = std::move(value).value_or(Value());
-      if (unwraps_ && part_ == RecordPart::value && has_varying_scale(types_[i])) restore_scale(member, row[i]);
+      if (unwraps_ && part_ == RecordPart::value && contains_varying_scale(types_[i]))
+        restore_scale(member.value, member.schema, row[i]);
       if (unwraps_) remove_padding(i, row[i]);
     }
     return row;
@@ -391,6 +435,7 @@ class ChangeEventCodec final : public RowCodec, public streams::HeaderCodec {
   std::vector<bool> was_present_;      // for each of them
   std::vector<Type> types_;            // the same
   std::vector<Padding> paddings_;      // the same
+  std::vector<Generated> generated_;   // the same
   std::string stated_types_;           // the last header
   std::vector<std::string> declared_;  // also the columns that are not read
   cdc::Placeholders placeholders_;

@@ -17,7 +17,8 @@ bool is_interval_length(const Type& type);
 // has_envelope, and otherwise those of the event. It cannot encode.
 streams::Format change_event_format(const Source& source, const RegistryPtr& registry, const Columns& decoded);
 
-// The source's columns with the database types that the event shows. Nothing if it is no change event.
+// The source's columns with the database types that the event shows, and then, without a type, those that the
+// connector cannot send. Nothing if it is no change event.
 std::optional<Columns> columns_as_captured(const Source& source, const RegistryPtr& registry, std::string_view value,
                                            std::span<const streams::Header> headers);
 // The same from the schema of the events.

@@ -7,6 +7,7 @@
 #include "sql/formats/model.h"
 #include "sql/formats/schema_header.h"
 #include "sql/types/microseconds.h"
+#include "sql/types/scales.h"
 
 namespace highwater::sql {
 namespace {
@@ -62,6 +63,7 @@ bool supports_pass_through(const Source& source) {
   const DataFormat& format = source.value_format;
   return format.kind == FormatKind::json && !is_bare(format) &&
          std::ranges::none_of(source.columns, contains_microseconds, &Column::type) &&
+         std::ranges::none_of(source.columns, contains_varying_scale, &Column::type) &&
          serde::JsonRowReader::supports(record_schema(format, source.columns_of(RecordPart::value)));
 }
 

@@ -14,6 +14,7 @@
 #include "sql/types/conversion.h"
 #include "sql/types/database_type.h"
 #include "sql/types/microseconds.h"
+#include "sql/types/scales.h"
 
 namespace highwater::sql {
 namespace {

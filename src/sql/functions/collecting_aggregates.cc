@@ -8,6 +8,7 @@
 #include "common/foundation/base/whole_number.h"
 #include "sql/functions/aggregate_definition.h"
 #include "sql/types/conversion.h"
+#include "sql/types/scales.h"
 
 namespace highwater::sql {
 namespace {
@@ -59,7 +60,7 @@ class Collect final : public ArrayAggregate {
 
   Result<void> undo(Value& state, std::span<const Value> row) const override {
     std::size_t end = state.size();
-    while (end > 0 && state[end - 1] != row[0]) --end;
+    while (end > 0 && (state[end - 1] != row[0] || compare_scales({&state[end - 1], 1}, row.first(1)) != 0)) --end;
     if (end > 0) splice_items(state, end - 1, 1, {});
     return {};
   }

@@ -77,7 +77,7 @@ class Sum final : public WeightedAggregate {
     if (type().is(TypeKind::float64)) {
       state = Value::float64(state.as_double() + (weight * term.as_double()));
     } else if (type().is(TypeKind::decimal)) {
-      const serde::Decimal number = significant_digits(term, type());
+      const serde::Decimal number = term.as_decimal();
       const serde::Decimal sum = state.as_decimal() + (weight > 0 ? number : -number);
       if (sum.precision() - sum.scale() > type().precision() - type().scale() && sum.sign() != 0)
         return failure("The sum exceeds " + type().text() + ". CAST its argument to a wider type");

@@ -13,6 +13,7 @@
 #include "sql/functions/standard_aggregates.h"
 #include "sql/types/conversion.h"
 #include "sql/types/database_type.h"
+#include "sql/types/scales.h"
 
 namespace highwater::sql {
 namespace {
@@ -52,18 +53,23 @@ constexpr ExactStatistic exact_statistics[] = {{"AVG"},
                                                {"STDDEV_SAMPLE", true, true, true},
                                                {"STDDEV_POP", true, false, true}};
 
-// The state has the number of values, their sum, and perhaps the sum of their squares.
+// A sum of numerics has the largest scale of its present terms, which is only known if the scales are counted.
+enum class TermScales : bool { ignored, counted };
+
+// The state has the number of values, their sum, perhaps the sum of their squares, and perhaps their number by scale.
 class NumericStatistic final : public Aggregate {
  public:
-  NumericStatistic(const ExactStatistic& statistic, const Type& input)
-      : Aggregate({result_type_of(statistic, input), state_type_of(statistic, input), true}),
+  NumericStatistic(const ExactStatistic& statistic, const Type& input, TermScales scales = TermScales::ignored)
+      : Aggregate({result_type_of(statistic, input), state_type_of(statistic, input, scales), true}),
         statistic_(statistic),
-        input_(input) {}
+        input_(input),
+        counts_scales_(scales == TermScales::counted) {}
 
   Value initial() const override {
     std::vector<Value> parts{Value::int64(0)};
-    for (const Type::Field& sum : state_type().fields().subspan(1))
-      parts.push_back(Value::decimal(serde::Decimal(0, has_varying_scale(input_) ? 0 : sum.type.scale())));
+    for (const Type::Field& part : state_type().fields().subspan(1))
+      parts.push_back(part.type.is_nested() ? Value::array(std::vector<Value>())
+                                            : Value::decimal(serde::Decimal(0, part.type.scale())));
     return Value::structure(std::move(parts));
   }
 
@@ -71,7 +77,10 @@ class NumericStatistic final : public Aggregate {
   Result<void> undo(Value& state, std::span<const Value> row) const override { return update(state, row[0], -1); }
   Result<void> merge(Value& state, const Value& later) const override {
     const serde::Decimal squares = statistic_.has_squares ? later[2].as_decimal() : serde::Decimal();
-    return add_sums(state, later[0].as_int(), later[1].as_decimal(), squares);
+    add_sums(state, later[0].as_int(), later[1].as_decimal(), squares);
+    const std::span<const Value> counts = later.items().back().items();
+    for (std::size_t scale = 0; scale < counts.size(); ++scale) count_scale(state, scale, counts[scale].as_int());
+    return {};
   }
 
   Value result(const Value& state) const override {
@@ -79,52 +88,76 @@ class NumericStatistic final : public Aggregate {
     const std::int64_t count = state[0].as_int();
     const std::int64_t degrees = count - (statistic_.is_of_sample ? 1 : 0);
     if (degrees <= 0) return {};
-    Decimal dividend = significant_digits(state[1], input_);
+    Decimal dividend = sum_in(state, 1);
+    if (statistic_.name == "SUM") return Value::decimal(dividend);
     Decimal divisor(count);
     if (statistic_.has_squares) {
-      dividend = divisor * significant_digits(state[2], input_) - dividend * dividend;
+      dividend = divisor * sum_in(state, 2) - dividend * dividend;
+      if (dividend.sign() <= 0) return Value::decimal({});
       divisor = divisor * Decimal(degrees);
     }
     const int scale = std::min(quotient_scale(dividend, divisor), type().scale());
     Decimal number = dividend.divide(divisor, scale, serde::Rounding::half_up).value_or(Decimal());
-    if (statistic_.is_root) number = decimal_root(number.sign() < 0 ? Decimal() : number, scale);
+    if (statistic_.is_root) number = decimal_root(number, scale);
     return Value::decimal(number);
   }
 
  private:
   // A result above 10^-8 has all the digits that it has in PostgreSQL.
   static Type result_type_of(const ExactStatistic& statistic, const Type& input) {
+    if (statistic.name == "SUM") return postgres_sum_type(input, standard_aggregate_type("SUM", input));
     const int whole = input.precision() - input.scale();
     const int scale = std::max(24, (statistic.has_squares ? 2 : 1) * input.scale());
     if (!statistic.has_squares) return varying_decimal(whole, scale);
     return varying_decimal((statistic.is_root ? whole : 2 * whole) + 1, scale);
   }
 
-  static Type state_type_of(const ExactStatistic& statistic, const Type& input) {
+  static Type state_type_of(const ExactStatistic& statistic, const Type& input, TermScales scales) {
     std::vector<Type::Field> fields{{"COUNT", TypeKind::bigint},
                                     {"SUM", Type::decimal(max_decimal_precision, input.scale())}};
     if (statistic.has_squares) fields.push_back({"SQUARES", Type::decimal(max_decimal_precision, 2 * input.scale())});
+    if (scales == TermScales::counted) fields.push_back({"SCALES", Type::array(TypeKind::bigint)});
     return Type::structure(std::move(fields));
   }
 
   Result<void> update(Value& state, const Value& value, int weight) const {
     if (value.is_null()) return {};
-    const serde::Decimal number = significant_digits(value, input_);
+    const serde::Decimal number = value.as_decimal();
     const serde::Decimal term = weight > 0 ? number : -number;
-    return add_sums(state, weight, term, statistic_.has_squares ? term * number : serde::Decimal());
+    add_sums(state, weight, term, statistic_.has_squares ? term * number : serde::Decimal());
+    if (counts_scales_)
+      count_scale(state, static_cast<std::size_t>(std::clamp(number.scale(), 0, input_.scale())), weight);
+    return {};
   }
 
-  Result<void> add_sums(Value& state, std::int64_t rows, const serde::Decimal& terms,
-                        const serde::Decimal& squares) const {
+  void add_sums(Value& state, std::int64_t rows, const serde::Decimal& terms, const serde::Decimal& squares) const {
     const std::span<Value> parts = state.mutable_items();
     parts[0] = Value::int64(parts[0].as_int() + rows);
     parts[1] = Value::decimal(parts[1].as_decimal() + terms);
     if (statistic_.has_squares) parts[2] = Value::decimal(parts[2].as_decimal() + squares);
-    return {};
+  }
+
+  // The list ends with the largest scale that a term has.
+  static void count_scale(Value& state, std::size_t scale, std::int64_t rows) {
+    Value& list = state.mutable_items().back();
+    std::vector<Value> counts(list.items().begin(), list.items().end());
+    counts.resize(std::max(counts.size(), scale + 1), Value::int64(0));
+    counts[scale] = Value::int64(counts[scale].as_int() + rows);
+    while (!counts.empty() && counts.back().as_int() == 0) counts.pop_back();
+    list = Value::array(std::move(counts));
+  }
+
+  // Of the terms to that power.
+  serde::Decimal sum_in(const Value& state, int power) const {
+    const Value& sum = state[static_cast<std::size_t>(power)];
+    if (!counts_scales_) return with_scales(sum, input_).as_decimal();
+    const auto scale = static_cast<int>(state.items().back().size()) - 1;
+    return sum.as_decimal().with_scale(power * scale).value_or(sum.as_decimal());
   }
 
   ExactStatistic statistic_;
   Type input_;
+  bool counts_scales_;
 };
 
 }  // namespace
@@ -142,6 +175,13 @@ AggregatePtr postgres_aggregate(std::string_view name, std::span<const Type> inp
   if (statistic == std::end(exact_statistics) || inputs[0].is(TypeKind::float64)) return nullptr;
   const AggregatePtr function = std::make_shared<NumericStatistic>(*statistic, inputs[0]);
   return is_duration(inputs[0]) && name == "AVG" ? with_duration_result(function) : function;
+}
+
+AggregatePtr aggregate_of_numerics(std::string_view name, const Type& input) {
+  const ExactStatistic* statistic = std::ranges::find(exact_statistics, name, &ExactStatistic::name);
+  if (name != "SUM" && statistic == std::end(exact_statistics)) return nullptr;
+  return std::make_shared<NumericStatistic>(name == "SUM" ? ExactStatistic{"SUM"} : *statistic, input,
+                                            TermScales::counted);
 }
 
 Type postgres_sum_type(const Type& input, const Type& usual) {

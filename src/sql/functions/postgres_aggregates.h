@@ -13,6 +13,8 @@ namespace highwater::sql {
 AggregatePtr postgres_aggregate(std::string_view name, std::span<const Type> inputs);
 // `usual` is the type under the standard rules.
 Type postgres_sum_type(const Type& input, const Type& usual);
+// The sum or a statistic of values with scales of their own. Null for other functions.
+AggregatePtr aggregate_of_numerics(std::string_view name, const Type& input);
 // See with_full_scales().
 AggregatePtr with_full_result_scale(AggregatePtr function);
 AggregatePtr with_result_collation(AggregatePtr function, const Collation& collation);

@@ -8,6 +8,7 @@
 #include <cstdlib>
 
 #include "serde/datetime/calendar.h"
+#include "sql/functions/numeric_series.h"
 #include "sql/functions/scalar.h"
 #include "sql/types/database_type.h"
 
@@ -80,7 +81,8 @@ Value checked_absolute(const Call& call) {
 template <serde::Rounding rounding>
 Value rounded_numeric(const Call& call) {
   const serde::Decimal number = call[0].as_decimal();
-  const auto places = std::clamp<std::int64_t>(call.integer_or(1, 0), -max_decimal_precision - 1, number.scale());
+  const auto places =
+      std::clamp<std::int64_t>(call.integer_or(1, 0), -max_decimal_precision - 1, call.match.types[0].scale());
   const auto rounded = number.with_scale(static_cast<int>(places), rounding);
   return rounded ? Value::decimal(*rounded) : call.too_large();
 }
@@ -110,7 +112,7 @@ SqlResult<void> gives_digit(SignatureMatch& match, std::span<const Argument> /*a
 }
 
 Value root_of_numeric(const Call& call) {
-  const serde::Decimal number = significant_digits(call[0], call.match.types[0]);
+  const serde::Decimal number = call[0].as_decimal();
   if (number.sign() < 0) return call.fail("The argument is out of range");
   const int whole_digits = (leading_group(number).weight + 1) * 2 - 1;
   return Value::decimal(decimal_root(number, std::max({numeric_digits - whole_digits, number.scale(), 0})));
@@ -124,16 +126,30 @@ long double extended_float(const Value& number) {
   return std::strtold(fmt::format("{}E{}", digits, -std::max(decimal.scale(), 0)).c_str(), nullptr);
 }
 
-// The extended precision of the C library has one or two digits more than these.
+// For the state of earlier releases. The extended precision of the C library has one or two digits more than these.
 Value approximate_numeric(const Call& call, long double result) {
   if (!std::isfinite(result)) return call.fail("The argument is out of range");
   const auto number = serde::Decimal::parse(fmt::format("{:.17G}", result));
   return number ? Value::decimal(*number) : call.too_large();
 }
 
-template <long double (*function)(long double)>
-Value numeric_function(const Call& call) {
-  return approximate_numeric(call, function(extended_float(call[0])));
+Value exact_numeric(const Call& call, const std::optional<serde::Decimal>& result) {
+  return result ? Value::decimal(*result) : call.fail("The argument is out of range");
+}
+
+Value exponential_of_numeric(const Call& call) {
+  if (call.match.has_full_scales) return approximate_numeric(call, ::expl(extended_float(call[0])));
+  return exact_numeric(call, numeric_exponential(call[0].as_decimal()));
+}
+
+Value natural_logarithm_of_numeric(const Call& call) {
+  if (call.match.has_full_scales) return approximate_numeric(call, ::logl(extended_float(call[0])));
+  return exact_numeric(call, numeric_logarithm(call[0].as_decimal()));
+}
+
+Value common_logarithm_of_numeric(const Call& call) {
+  if (call.match.has_full_scales) return approximate_numeric(call, ::log10l(extended_float(call[0])));
+  return exact_numeric(call, numeric_logarithm(serde::Decimal(10), call[0].as_decimal()));
 }
 
 // Exact, and then rounded as in PostgreSQL 15.
@@ -144,21 +160,24 @@ Value whole_power(const Call& call, const serde::Decimal& base, std::int64_t exp
   for (std::int64_t step = 0; step < std::abs(exponent); ++step) power = power * factor;
   const auto result = exponent < 0 ? serde::Decimal(1).divide(power, scale, serde::Rounding::half_up)
                                    : power.with_scale(scale, serde::Rounding::half_up);
-  return result ? Value::decimal(*result) : call.fail("The argument is out of range");
+  return exact_numeric(call, result);
 }
 
 Value power_of_numeric(const Call& call) {
   constexpr std::int64_t max_exact_digits = 900;
-  const serde::Decimal base = significant_digits(call[0], call.match.types[0]);
+  const serde::Decimal base = call[0].as_decimal();
   const std::optional<serde::Decimal> whole = call[1].as_decimal().with_scale(0);
   if (!whole && base.sign() < 0) return call.fail("The argument is out of range");
   const std::int64_t most = max_exact_digits / std::max({base.precision(), base.scale(), 1});
   if (const auto exponent = whole ? whole->to_int() : std::nullopt; exponent && *exponent >= -most && *exponent <= most)
     return whole_power(call, base, *exponent);
+  if (!call.match.has_full_scales) return exact_numeric(call, numeric_power(base, call[1].as_decimal()));
   return approximate_numeric(call, ::powl(extended_float(call[0]), extended_float(call[1])));
 }
 
 Value logarithm_of_numeric(const Call& call) {
+  if (!call.match.has_full_scales)
+    return exact_numeric(call, numeric_logarithm(call[0].as_decimal(), call[1].as_decimal()));
   const long double base = extended_float(call[0]);
   if (base <= 0) return call.fail("The argument is out of range");
   return approximate_numeric(call, ::logl(extended_float(call[1])) / ::logl(base));
@@ -190,19 +209,19 @@ constexpr auto numeric_override_table = std::to_array<ScalarFunction>({
                                          : Value::float64(1 / std::tan(call.number(0)));
      }},
     {"DEGREES(DOUBLE) DOUBLE", [](const Call& call) { return checked_float(call, call.number(0) / (M_PI / 180)); }},
-    of_numeric("EXP(DECIMAL) DECIMAL", numeric_function<::expl>),
+    of_numeric("EXP(DECIMAL) DECIMAL", exponential_of_numeric),
     {"EXP(DOUBLE) DOUBLE", checked_exponential},
     rounding_function<serde::Rounding::floor>("FLOOR(DECIMAL) DECIMAL"),
     {"FLOOR(DOUBLE) DOUBLE", checked_function<::floorl>},
-    of_numeric("LN(DECIMAL) DECIMAL", numeric_function<::logl>),
+    of_numeric("LN(DECIMAL) DECIMAL", natural_logarithm_of_numeric),
     {"LN(DOUBLE) DOUBLE", checked_function<::logl>},
-    of_numeric("LOG(DECIMAL) DECIMAL", numeric_function<::log10l>),
+    of_numeric("LOG(DECIMAL) DECIMAL", common_logarithm_of_numeric),
     {"LOG(DOUBLE) DOUBLE", checked_function<::log10l>},
     of_numeric("LOG(BIGINT, BIGINT) DECIMAL", logarithm_of_numeric),
     of_numeric("LOG(BIGINT, DECIMAL) DECIMAL", logarithm_of_numeric),
     of_numeric("LOG(DECIMAL, BIGINT) DECIMAL", logarithm_of_numeric),
     of_numeric("LOG(DECIMAL, DECIMAL) DECIMAL", logarithm_of_numeric),
-    of_numeric("LOG10(DECIMAL) DECIMAL", numeric_function<::log10l>),
+    of_numeric("LOG10(DECIMAL) DECIMAL", common_logarithm_of_numeric),
     {"LOG10(DOUBLE) DOUBLE", checked_function<::log10l>},
     of_numeric("POW(BIGINT, DECIMAL) DECIMAL", power_of_numeric),
     of_numeric("POW(DECIMAL, BIGINT) DECIMAL", power_of_numeric),

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "sql/functions/posix_regex.h"
+#include "sql/types/scales.h"
 
 namespace highwater::sql {
 namespace {
@@ -25,12 +26,11 @@ Result<CompiledArgument> compile_argument(const SignatureMatch& match, std::size
   return datetime::TimeZone::find(text);
 }
 
-// Keys are compared as bytes, so equal decimals need the same scale. One with too many digits could not be written,
-// which would stop the query at that record for good.
+// A number with too many digits could not be written, which would stop the query at that record for good.
 Value fit_decimal(const Call& call, const Value& result) {
   const Type& type = call.match.result;
-  const auto number = result.as_decimal().with_scale(type.scale(), serde::Rounding::half_up);
-  if (number && number->precision() <= type.precision()) return Value::decimal(*number);
+  if (std::optional<Value> number = decimal_value(result.as_decimal(), type, serde::Rounding::half_up))
+    return std::move(*number);
   return call.fail("The result does not fit " + type.text() + ". CAST the argument to a wider type");
 }
 

@@ -36,6 +36,7 @@ struct SignatureMatch {
   Type result;
   TimeZone zone;                            // of the session, for PostgreSQL's functions
   const SystemFunctions* system = nullptr;  // if the function is one of these
+  bool has_full_scales = false;             // see StateLayout
 };
 
 inline std::string_view function_name(std::string_view signature) { return signature.substr(0, signature.find('(')); }

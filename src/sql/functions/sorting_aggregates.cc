@@ -7,6 +7,7 @@
 #include "sql/functions/aggregate_definition.h"
 #include "sql/functions/scalar.h"
 #include "sql/functions/standard_aggregates.h"
+#include "sql/types/scales.h"
 
 namespace highwater::sql {
 namespace {
@@ -87,7 +88,9 @@ class SortingAggregate final : public Aggregate {
       if (const auto order = compare_values(first[i], second[i]); order != 0)
         return order_[i].descends ? 0 <=> order : order;
     }
-    return std::lexicographical_compare_three_way(left.begin(), left.end(), right.begin(), right.end(), compare_values);
+    const auto order =
+        std::lexicographical_compare_three_way(left.begin(), left.end(), right.begin(), right.end(), compare_values);
+    return order != 0 || kind_ == SortedResult::mode ? order : compare_scales(left, right);
   }
 
   Result<void> update(Value& state, std::span<const Value> row, std::int64_t change) const {

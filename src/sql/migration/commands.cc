@@ -48,6 +48,7 @@ StateLayout layout_written_in(EarlierFormat format, const Json& source) {
           .has_text_types = format <= release_1_3,
           .has_unordered_aggregates = format <= release_1_3,
           .has_full_scales = true,
+          .has_failed_rows = true,
           .has_millisecond_intervals = format <= release_1_3,
           .has_millisecond_times = true};
 }

@@ -16,6 +16,7 @@
 #include "sql/types/database_type.h"
 #include "sql/types/interval_value.h"
 #include "sql/types/microseconds.h"
+#include "sql/types/padding.h"
 #include "sql/types/postgres_output.h"
 
 namespace highwater::sql::pg {
@@ -68,20 +69,6 @@ PgResult<void> encode_interval(std::string& out, const Value& value, Format form
   append_integer(out, interval->days, 4);
   append_integer(out, interval->months, 4);
   return {};
-}
-
-bool changes_when_sent(const Type& type) {
-  return type.is(TypeKind::array) ? has_varying_scale(type.element())
-                                  : has_varying_scale(type) || is_captured_duration(type);
-}
-
-Value as_sent(const Value& value, const Type& type) {
-  if (value.is_null()) return value;
-  if (is_captured_duration(type)) return Value::int64(value.as_int() / 1000);
-  if (!type.is(TypeKind::array)) return Value::decimal(significant_digits(value, type));
-  std::vector<Value> items;
-  for (const Value& item : value.items()) items.push_back(as_sent(item, type.element()));
-  return Value::array(std::move(items));
 }
 
 // Digits to the base 10,000, after their count, the weight of the first, the sign and the scale.
@@ -213,8 +200,10 @@ PgResult<void> encode_row(std::string& out, std::span<const PgColumn> columns, s
       std::string json;
       append_typed_output(json, row[i], column.source, {});
       message.sized(json);
-    } else if (changes_when_sent(column.source)) {
-      HW_TRY(encode_sized(out, as_sent(row[i], column.source), column.type, column.format, column.zone));
+    } else if (has_padding(column.source)) {
+      HW_TRY(encode_sized(out, with_padding(row[i], column.source), column.type, column.format, column.zone));
+    } else if (is_captured_duration(column.source) && !row[i].is_null()) {
+      HW_TRY(encode_sized(out, Value::int64(row[i].as_int() / 1000), column.type, column.format, column.zone));
     } else {
       HW_TRY(encode_sized(out, row[i], column.type, column.format, column.zone));
     }

@@ -100,6 +100,30 @@ PgResult<std::string> interval_text(const Parameter& value) {
                      is_precise ? "us" : "ms");
 }
 
+Position advanced(Position position, std::string_view text) {
+  for (const char byte : text) {
+    position.column += static_cast<std::uint32_t>(count_characters({&byte, 1}));
+    if (byte == '\n') position = {position.line + 1, 1};
+  }
+  return position;
+}
+
+bool precedes(Position left, Position right) {
+  return std::pair(left.line, left.column) < std::pair(right.line, right.column);
+}
+
+// An operator may have the position of its first operand.
+std::string column_name_of(const ExprPtr& expr, const Translation& translation) {
+  const std::string name = implicit_name(expr);
+  const auto constant =
+      std::ranges::upper_bound(translation.constants, expr->position, precedes, &Translation::Constant::end);
+  const bool is_constant = constant != translation.constants.end() && !precedes(expr->position, constant->start);
+  return is_constant && (name != "?COLUMN?" || (expr->kind != ExprKind::logical_and &&
+                                                expr->kind != ExprKind::logical_or && expr->names.empty()))
+             ? constant->name
+             : name;
+}
+
 class Translator {
  public:
   // With `inferred`, which is `types`, it writes placeholders.
@@ -119,8 +143,11 @@ class Translator {
       const std::string_view gap = in_.statement().substr(copied, offset - copied);
       out_.text += gap.contains("/*") ? " " : gap;  // the engine's comments do not nest
       out_.offsets.emplace_back(out_.text.size(), offset);
+      const std::size_t first = in_.position();
+      const bool is_parameter = in_.peek().kind == parameter, is_string = in_.peek().kind == string;
       const PgResult<std::string> text = next();
       if (!text) return pg_error(text.error().code, text.error().text, offset);
+      if (is_parameter || (is_string && in_.position() > first + 1)) note_constant(first, *text);
       out_.text += *text;
       if (out_.text.size() >= max_statement_bytes)
         return pg_error(
@@ -143,6 +170,19 @@ class Translator {
     Oid type;
     Value value;
   };
+
+  // Before `text` is written for the tokens from `first` on, which may end with a cast.
+  void note_constant(std::size_t first, std::string_view text) {
+    const std::size_t after = in_.position();
+    in_.seek(first + 1);
+    const Oid cast = after > first + 1 ? take_cast().value_or(0) : 0;
+    in_.seek(after);
+    const PgType* type = find_element(cast) != nullptr ? find_element(cast) : find_scalar(cast);
+    const Position start = advanced(out_.constants.empty() ? Position{1, 1} : out_.constants.back().end,
+                                    std::string_view(out_.text).substr(constants_end_));
+    out_.constants.push_back({start, advanced(start, text), type != nullptr ? upper_case(type->name) : "?COLUMN?"});
+    constants_end_ = out_.text.size() + text.size();
+  }
 
   // Follows the expression after LIMIT, OFFSET or FETCH FIRST, in which the parser accepts only constants.
   void note_row_count() {
@@ -474,10 +514,11 @@ class Translator {
   bool is_query_ = false;    // or a view
   bool is_in_list_ = false;  // directly within IN (...)
   PgToken previous_;
-  int row_count_depth_ = -1;     // the open parentheses and CASEs of such a count; -1 outside one
-  std::vector<bool> brackets_;   // for each open one: whether it has become the list of IN
-  std::set<std::size_t> seen_;   // parameters
-  std::set<std::size_t> texts_;  // those that were first compared with a literal
+  int row_count_depth_ = -1;       // the open parentheses and CASEs of such a count; -1 outside one
+  std::vector<bool> brackets_;     // for each open one: whether it has become the list of IN
+  std::set<std::size_t> seen_;     // parameters
+  std::set<std::size_t> texts_;    // those that were first compared with a literal
+  std::size_t constants_end_ = 0;  // in the text
   Translation out_;
 };
 
@@ -491,11 +532,9 @@ PgError Translation::error_of(const Error& error) const {
   Position position{1, 1};
   std::size_t at = 0;
   for (const auto& [here, original] : offsets) {
-    for (; at < here; ++at) {
-      position.column += static_cast<std::uint32_t>(count_characters({&text[at], 1}));
-      if (text[at] == '\n') position = {position.line + 1, 1};
-    }
-    if (std::pair(position.line, position.column) > std::pair(error.position.line, error.position.column)) break;
+    position = advanced(position, std::string_view(text).substr(at, here - at));
+    at = here;
+    if (precedes(error.position, position)) break;
     converted.offset = original;
   }
   return converted;
@@ -510,7 +549,7 @@ PgResult<Translation> translate_with_placeholders(PgTokens in, std::span<Oid> ty
   return Translator(std::move(in), types, {}, types, {}).run();
 }
 
-std::vector<PgColumn> result_columns(const Query& query, const Columns& columns) {
+std::vector<PgColumn> result_columns(const Query& query, const Columns& columns, const Translation& translation) {
   const bool has_items =
       query.select.size() == columns.size() && std::ranges::all_of(query.select, [](const SelectItem& item) {
         return item.kind == SelectItem::Kind::expression;
@@ -519,7 +558,7 @@ std::vector<PgColumn> result_columns(const Query& query, const Columns& columns)
   for (std::size_t i = 0; i < columns.size(); ++i) {
     const Type& type = columns[i].type;
     const bool is_unnamed = has_items && query.select[i].alias.empty();
-    const std::string name = is_unnamed ? implicit_name(query.select[i].expr) : columns[i].name;
+    const std::string name = is_unnamed ? column_name_of(query.select[i].expr, translation) : columns[i].name;
     result.push_back({swap_case(name.substr(0, name.find(repeated_name_mark))), oid_of(type), modifier_of(type), type});
   }
   return result;

@@ -20,6 +20,13 @@ namespace highwater::sql::pg {
 struct Translation {
   std::string text;
   std::vector<std::pair<std::size_t, std::size_t>> offsets;  // of each token: here, and in the original
+  // The expressions that stand for parameters and for literals with a cast, in order.
+  struct Constant {
+    Position start;
+    Position end;
+    std::string name;  // of a column that has only the original
+  };
+  std::vector<Constant> constants = {};
 
   // With its SQLSTATE, and its place in the original.
   PgError error_of(const Error& error) const;
@@ -39,6 +46,6 @@ void infer_parameter_types(const Statement& statement, const Catalog& catalog, c
                            std::span<Oid> types);
 
 // With PostgreSQL's names for the items that have no alias.
-std::vector<PgColumn> result_columns(const Query& query, const Columns& columns);
+std::vector<PgColumn> result_columns(const Query& query, const Columns& columns, const Translation& translation);
 
 }  // namespace highwater::sql::pg

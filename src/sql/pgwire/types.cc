@@ -7,6 +7,7 @@
 #include "sql/types/database_type.h"
 #include "sql/types/interval_value.h"
 #include "sql/types/microseconds.h"
+#include "sql/types/padding.h"
 
 namespace highwater::sql::pg {
 namespace {
@@ -96,6 +97,8 @@ Type scalar_type_of(Oid type) {
 
 Oid oid_of(const Type& type) {
   if (is_vector(type)) return type.database_type().oid;
+  if (type.database_type().kind == DatabaseType::Kind::padded)
+    return type.is_nested() ? find_scalar(oids::bpchar)->array : oids::bpchar;
   if (is_plain_array(type)) {
     const Oid array = find_scalar(has_interval_texts(type) ? oids::interval : oid_of(type.element()))->array;
     return array != 0 ? array : oids::text_array;
@@ -116,6 +119,8 @@ Oid oid_of(const Type& type) {
 }
 
 std::int32_t modifier_of(const Type& type) {
+  if (const auto length = type.database_type().length; has_padding(type) && length > 0)
+    return static_cast<std::int32_t>(length) + 4;
   const Type& scalar = type.is(TypeKind::array) ? type.element() : type;
   return scalar.is(TypeKind::decimal) && !has_varying_scale(scalar) && !is_calendar_interval(scalar)
              ? (scalar.precision() << 16 | scalar.scale()) + 4
@@ -124,6 +129,7 @@ std::int32_t modifier_of(const Type& type) {
 
 std::string type_text(Oid type, std::int64_t modifier) {
   if (const PgType* element = find_element(type)) return type_text(element->oid, modifier) + "[]";
+  if (type == oids::bpchar && modifier >= 4) return fmt::format("character({})", modifier - 4);
   if (type == oids::numeric && modifier >= 4)
     return fmt::format("numeric({},{})", (modifier - 4) >> 16, (modifier - 4) & 0xFFFF);
   if (const PgType* scalar = find_scalar(type)) return std::string(scalar->sql_name);

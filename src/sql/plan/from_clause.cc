@@ -154,6 +154,7 @@ SqlResult<FromClause::Input> FromClause::read_source(const Relation& relation) c
   HW_ASSIGN(const SourcePtr source, context_.catalog.require_source(relation.name, relation.position));
   const auto node = std::make_shared<RelationNode>(*read_relation({relation.alias, source}));
   Input input{relation.alias, node};
+  names_.add_absent(relation.alias, source);
   // For ksqlDB's operators and for a pull query, the bounds of a source's window are ordinary columns.
   if (node->window && (context_.rules.keeps_record_keys || is_pull())) {
     node->keys[0].columns.resize(source->columns_of(RecordPart::key).size());

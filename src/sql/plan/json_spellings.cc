@@ -100,7 +100,8 @@ void add_row_names(Query& query, std::span<const FromClause::Input> inputs, Name
         if (item.kind == SelectItem::Kind::expression && item.alias.empty() &&
             same_expr(*item.expr, *make_column("", input.alias)))
           item.alias = input.alias;
-    } else if (is_used && !uses.by_field.contains(input.alias)) {
+    } else if (is_used && !uses.by_field.contains(input.alias) &&
+               (!uses.in_json.contains(input.alias) || names.check_star(input.alias, {}))) {
       names.add_outer(*make_column("", input.alias), row_value(input, std::ranges::any_of(query.joins, may_lack_it)));
     }
   }

@@ -14,6 +14,16 @@ NameScope::NameScope(const std::vector<AliasedSource>& sources, const OuterNames
   }
 }
 
+void NameScope::add_absent(const std::string& alias, const SourcePtr& source) {
+  if (!source->absent.empty()) incomplete_[alias] = source;
+}
+
+SqlResult<void> NameScope::check_star(const std::string& alias, Position position) const {
+  const auto found = incomplete_.find(alias);
+  if (found == incomplete_.end()) return {};
+  return unsupported(absent_column_text(*found->second, found->second->absent[0]), position);
+}
+
 std::size_t NameScope::count(const std::string& name) const {
   const auto found = owners_.find(name);
   return found == owners_.end() ? 0 : found->second.size();
@@ -36,6 +46,9 @@ SqlResult<std::string> NameScope::resolve_qualifier(const std::string& qualifier
 SqlResult<ExprPtr> NameScope::resolve_column(const Expr& column, std::string_view clause) const {
   if (const auto outer = outer_.empty() ? outer_.end() : outer_.find(to_sql(column)); outer != outer_.end())
     return outer->second;
+  for (const auto& [owner, source] : incomplete_)
+    if ((column.qualifier.empty() || column.qualifier == owner) && std::ranges::count(source->absent, column.text) > 0)
+      return unsupported(absent_column_text(*source, column.text), column.position);
   if (ExprPtr value = enclosing_ != nullptr && !covers(column) ? (*enclosing_)(column) : nullptr) return value;
   std::string alias;
   if (!column.qualifier.empty()) {

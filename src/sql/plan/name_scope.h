@@ -30,6 +30,10 @@ class NameScope {
   void add_synonym(const std::string& name, const std::string& alias) { aliases_.emplace(name, alias); }
   // Adds a column that the query itself creates. `alias` is empty if it belongs to no source.
   void add(const std::string& alias, const std::string& name) { owners_[name].insert(alias); }
+  // Makes each use of the source's absent columns an error.
+  void add_absent(const std::string& alias, const SourcePtr& source);
+  // Fails if `alias.*` would lack a column.
+  SqlResult<void> check_star(const std::string& alias, Position position) const;
   // Lets `written`, which no source of this query has, stand for a value from the enclosing query.
   void add_outer(const Expr& written, const ExprPtr& value) { outer_[to_sql(written)] = value; }
   // Whether the column belongs to this query, even if it is ambiguous or its source lacks it.
@@ -47,6 +51,7 @@ class NameScope {
   std::map<std::string, std::string> aliases_;           // by alias and by source name
   std::map<std::string, std::set<std::string>> owners_;  // aliases by column name
   std::map<std::string, ExprPtr> outer_;
+  std::map<std::string, SourcePtr> incomplete_;  // by alias, the sources with absent columns
   const OuterNames* enclosing_;
 };
 

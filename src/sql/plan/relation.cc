@@ -12,7 +12,9 @@
 #include "sql/types/collation.h"
 #include "sql/types/database_type.h"
 #include "sql/types/interval_value.h"
+#include "sql/types/padding.h"
 #include "sql/types/planner_casts.h"
+#include "sql/types/scales.h"
 
 namespace highwater::sql {
 namespace {
@@ -101,6 +103,13 @@ SqlResult<RelationPtr> group_by_equality(const RelationPtr& input, const Query& 
   Exprs columns = query.group_by, aggregates = calls;
   for (std::size_t i = 0; i < columns.size(); ++i) {
     by_keys.group_by[i] = equality_key(columns[i], *input, context);
+    // A stored key has a numeric filled up.
+    if (context.use != QueryUse::pull && context.rules.expressions.keeps_scales()) {
+      HW_ASSIGN(const BoundExpr bound, context.bind(columns[i], *input));
+      if (has_varying_scale(bound.type())) {
+        HW_ASSIGN(by_keys.group_by[i], cast_to(columns[i], bound.type().with_database_type({})));
+      }
+    }
     if (by_keys.group_by[i] == columns[i]) continue;
     columns[i] = make_call("MIN", {columns[i]}, columns[i]->position);
     if (!contains_expr(aggregates, *columns[i])) aggregates.push_back(columns[i]);
@@ -183,7 +192,7 @@ Layout with_union_types(const Layout& branch, const RelationNode& all) {
   for (std::size_t i = 0; i < branch.size(); ++i) {
     const std::optional<Slot> common = all.row.find(*branch.expr(i));
     const bool is_captured =
-        common && (is_captured_type(common->type) || is_captured_type(branch.type(i)) ||
+        common && (is_captured_type(common->type) || is_captured_type(branch.type(i)) || has_padding(branch.type(i)) ||
                    (has_text(common->type) && common->type.collation() != branch.type(i).collation()));
     row.add(branch.expr(i), is_captured ? common->type : branch.type(i));
     has_captured = has_captured || is_captured;
@@ -268,6 +277,7 @@ std::vector<Comparison> comparisons_in(const Exprs& terms) {
 
 SqlResult<ExprPtr> cast_to(const ExprPtr& expr, const Type& type) {
   if (type.has_microseconds()) return cast_to_time_type(expr, type);
+  if (has_varying_scale(type)) return cast_to_numeric(expr, type);
   HW_ASSIGN(const TypeName name, parse_type(type.text()));
   return make_expr(
       {.kind = ExprKind::cast, .args = {expr}, .type = std::make_shared<TypeName>(name), .position = expr->position});

@@ -7,7 +7,9 @@
 #include "sql/plan/event_time.h"
 #include "sql/plan/standard_relations.h"
 #include "sql/types/database_type.h"
+#include "sql/types/padding.h"
 #include "sql/types/planner_casts.h"
+#include "sql/types/scales.h"
 
 namespace highwater::sql {
 namespace {
@@ -32,6 +34,8 @@ Type with_common_database_type(const Type& common, const Type& first, const Type
 }
 
 SqlResult<ExprPtr> in_union_type(const ExprPtr& expr, const Type& own, const Type& type, const Rules& rules) {
+  if (rules.expressions.keeps_scales() && has_varying_scale(type.is(TypeKind::array) ? type.element() : type))
+    return own == type && contains_varying_scale(own) ? expr : cast_to_numeric(expr, type);
   if (is_cidr(own) && own != type && is_address(type)) return cast_by_name(expr, "INET");
   if (is_calendar_interval(type) || is_precise_time(type) || (is_precise_time(own) && type.is(TypeKind::timestamp)))
     return own.database_type() == type.database_type() ? expr : cast_to_time_type(expr, type);
@@ -91,7 +95,9 @@ SqlResult<std::vector<Type>> union_types(const std::vector<BoundQuery>& branches
                                    bound.type().text()),
                        columns[i].expr->position);
       }
-      types[i] = context.rules.expressions.is_postgres ? with_common_database_type(*common, types[i], own) : *common;
+      const Type earlier = types[i];
+      types[i] = context.rules.expressions.is_postgres ? with_common_database_type(*common, earlier, own) : *common;
+      if (context.rules.expressions.keeps_scales()) types[i] = holding_scales(holding_scales(types[i], earlier), own);
     }
   }
   for (Type& type : types)
@@ -220,7 +226,7 @@ SqlResult<BoundQuery> unite(const std::vector<BoundQuery>& written, const Relati
   if (!context.rules.expressions.has_text_types) {
     const Layout first = std::exchange(node.row, {});
     for (std::size_t i = 0; i < names.size(); ++i)
-      node.row.add(names[i], is_captured_type(types[i]) || is_captured_type(first.type(i))
+      node.row.add(names[i], is_captured_type(types[i]) || is_captured_type(first.type(i)) || has_padding(first.type(i))
                                  ? types[i]
                                  : first.type(i).with_collation(types[i].collation()));
   }

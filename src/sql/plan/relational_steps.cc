@@ -233,7 +233,9 @@ class StepBuilder {
       if (call->text == "MIN" || call->text == "MAX") {
         bound.extreme = call->text == "MIN" ? GroupCall::Extreme::minimum : GroupCall::Extreme::maximum;
       } else if (is_distinct) {
-        for (BoundExpr& argument : bound.aggregate.arguments) argument = argument.as_key();
+        // Other functions show the scale of a value.
+        for (BoundExpr& argument : bound.aggregate.arguments)
+          if (call->text == "COUNT") argument = argument.as_key();
         bound.distinct_set = distinct_sets.try_emplace(to_sql(call->args), result.size()).first->second;
       }
       result.push_back(std::move(bound));

@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "sql/expression/over.h"
@@ -155,6 +156,9 @@ struct IdentityStep {
 struct ResultStep {
   bool is_stored = false;  // in a table for pull queries
   bool keeps_null_key = false;
+  // By their place in a record's key, which has them filled up. To keep their scales, the value can begin with copies.
+  std::vector<std::pair<std::size_t, Type>> numeric_keys = {};
+  bool copies_keys = false;
 };
 
 }  // namespace highwater::sql

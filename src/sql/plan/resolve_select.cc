@@ -278,7 +278,9 @@ class SelectResolver {
       if (query_.window && is_window_bound(column->text))
         return invalid(fmt::format("A query with WINDOW cannot group by {}.", column->text), column->position);
     }
-    if (context_.rules.expressions.is_postgres) group_by_determined_columns(results);
+    // A pull query over HTTP is refused, as in ksqlDB.
+    if (context_.rules.expressions.is_postgres && (context_.use != QueryUse::pull || is_postgres_pull(context_)))
+      group_by_determined_columns(results);
     HW_ASSIGN(result_, group_rows());
     for (const ExprPtr& expr : results) HW_TRY(check_grouped(expr));
     return subqueries_.filter(and_terms(query_.having), "HAVING");

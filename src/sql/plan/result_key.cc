@@ -6,6 +6,7 @@
 #include "sql/plan/ksql_rules.h"
 #include "sql/plan/standard_relations.h"
 #include "sql/types/planner_casts.h"
+#include "sql/types/scales.h"
 
 namespace highwater::sql {
 namespace {
@@ -247,12 +248,17 @@ SqlResult<void> add_result_steps(const BoundQuery& bound, const RelationContext&
   }
   const bool is_table = plan.analysis.kind == SourceKind::table;
   const bool keeps_null_key = context.sink != nullptr ? context.sink->holds_null_key() : context.rules.null_is_group();
-  plan.steps.push_back({.operation = ResultStep{is_table && is_persistent, is_table && keeps_null_key},
+  ResultStep step{is_table && is_persistent, is_table && keeps_null_key};
+  for (std::size_t i = 0; is_persistent && i < bound.key.columns.size(); ++i)
+    if (contains_varying_scale(result->row.type(i))) step.numeric_keys.emplace_back(i, result->row.type(i));
+  step.copies_keys = !context.rules.layout.has_full_scales;
+  const std::size_t copies = step.copies_keys ? step.numeric_keys.size() : 0;
+  plan.steps.push_back({.operation = std::move(step),
                         .inputs = {plan.steps.size() - 1},
                         .kind = plan.analysis.kind,
                         .partitioning = {nullptr, plan.window},
                         .key_width = bound.key.columns.size(),
-                        .width = all.size() - first_value,
+                        .width = copies + all.size() - first_value,
                         .schema = schema_text(plan.columns)});
   return {};
 }

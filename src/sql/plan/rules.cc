@@ -38,7 +38,7 @@ Rules postgres_rules(std::string_view cause, Steps steps, const StateLayout& lay
   rules.expressions.postgres_literals = !layout.has_ksql_literals;
   rules.expressions.is_postgres = !layout.has_ksql_types;
   rules.expressions.calendar_intervals = !layout.has_ksql_types && !layout.has_millisecond_intervals;
-  rules.expressions.collation = byte_collation;
+  rules.expressions.collation = usual_collation;
   return rules;
 }
 

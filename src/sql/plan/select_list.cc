@@ -99,6 +99,7 @@ class SelectList {
     Exprs all = keys;
     for (const FromClause::Input& input : from_.inputs()) {
       if (!only.empty() && input.alias != only) continue;
+      HW_TRY(names_.check_star(input.alias, item.position));
       std::vector<std::string> star = input.star;
       if (input.relation && input.relation->window && outer_ == nullptr && context_.use == QueryUse::push)
         star.insert(star.end(), {"WINDOWSTART", "WINDOWEND"});

@@ -33,6 +33,7 @@ struct StateLayout {
   bool has_text_types = false;            // json, jsonb, uuid and enums are text, and a series is an array
   bool has_unordered_aggregates = false;  // without the ORDER BY of their subquery
   bool has_full_scales = false;           // a computed numeric has the scale of its type
+  bool has_failed_rows = false;           // in a view, with NULL for the value that has failed
   bool has_millisecond_intervals = false;
   bool has_millisecond_times = false;  // but for keys, which may be precise times
 
@@ -61,6 +62,7 @@ inline constexpr std::pair<std::string_view, bool StateLayout::*> layout_facts[]
     {"textTypes", &StateLayout::has_text_types},
     {"unorderedAggregates", &StateLayout::has_unordered_aggregates},
     {"fullScales", &StateLayout::has_full_scales},
+    {"failedRows", &StateLayout::has_failed_rows},
     {"millisecondIntervals", &StateLayout::has_millisecond_intervals},
     {"millisecondTimes", &StateLayout::has_millisecond_times}};
 

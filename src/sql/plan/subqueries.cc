@@ -274,7 +274,7 @@ SqlResult<KeyedSubquery> SubqueryPlanner::resolve(ExprKind kind, const OuterRefe
         column = cast_by_name(column, "TEXT");
       const std::string& collation = bound.type().collation().name;
       if (!collations.emplace_back(is_text(bound.type()) && ignores_spelling(collation) ? collation : "").empty())
-        column = collated(column, byte_collation);
+        column = collated(column, usual_collation);
     }
     HW_ASSIGN(enclosing.domain, domain_of(result.outer, context));
     enclosing.correlated = enclosing.domain_values = enclosing.domain->row.expressions();

@@ -13,6 +13,7 @@
 #include "sql/types/conversion.h"
 #include "sql/types/database_type.h"
 #include "sql/types/planner_casts.h"
+#include "sql/types/scales.h"
 
 namespace highwater::sql {
 namespace {
@@ -53,7 +54,7 @@ Value as_key_value(const Expr& expr, const Type& key, const ExpressionRules& rul
                          (key.is_numeric() && type.is_numeric() && !is_rounded) ||
                          (key.is_temporal() && type.is(TypeKind::string));
   if (!is_unique || !can_cast(type, key)) return {};
-  return convert(value, type, key, Conversion::cast).value_or(Value());
+  return with_full_scales(convert(value, type, key, Conversion::cast).value_or(Value()), key);
 }
 
 class KeyFinder {

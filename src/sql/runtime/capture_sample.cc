@@ -91,6 +91,7 @@ std::string absent_columns_warning(Clients& clients, const Source& source, const
   std::string absent;
   std::size_t count = 0;
   for (const Column& column : source.columns_of(RecordPart::value)) {
+    if (!column.generation.expression.empty()) continue;
     if (fields.erase(upper_case(column.name)) > 0 || ++count > max_named_columns) continue;
     absent += (absent.empty() ? "" : ", ") + quote_identifier(column.name);
   }

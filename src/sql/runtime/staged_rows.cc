@@ -9,6 +9,8 @@
 #include "client/internal/read_to_end.h"
 #include "common/io/linux/clock.h"
 #include "common/protocol/api/error_code.h"
+#include "sql/execution/scale_header.h"
+#include "sql/formats/change_event_format.h"
 #include "sql/runtime/query_supervisor.h"
 #include "streams/runtime/settings.h"
 
@@ -34,7 +36,9 @@ struct KeyShare {
 };
 
 std::optional<std::size_t> value_hash(const kafka::Received& record) {
-  return record.value.transform(std::hash<std::string_view>());
+  const std::hash<std::string_view> hash;
+  const std::size_t of_scales = hash(find_header(record.headers, scale_header).value_or(""));
+  return record.value.transform([&](std::string_view value) { return hash(value) ^ of_scales; });
 }
 
 class RowPublisher {

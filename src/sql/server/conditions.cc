@@ -90,7 +90,7 @@ std::string fault_remedy(const Fault& fault, const Source* input, const Source& 
     return fmt::format("{}o answer without such records, run: {}", fault.id != 0 ? "Write the row again. Or, t" : "T",
                        skip);
   if (fault.kind == Fault::Kind::value && input != nullptr) return "To answer despite such values, run: " + skip;
-  return fmt::format("{} To count such values as NULL instead, run: {}",
+  return fmt::format("{} To answer without such values instead, run: {}",
                      fault.kind == Fault::Kind::rows ? "Correct or delete the row."
                                                      : "Replace the query by one that avoids the error.",
                      skip);
@@ -246,7 +246,11 @@ void AnswerCheck::add_gaps(const Source& table, const PersistentQuery* reader, c
   const std::vector<ConnectorGap> gaps = session_.backend.captures.gaps_of(table.topic);
   if (gaps.empty()) return;
   ColumnNames columns = table.has_envelope ? columns_used(table, reader, 0) : std::nullopt;
-  if (table.has_envelope && !columns) {
+  // A generated column depends on others.
+  const auto is_generated = [&](const Column& it) {
+    return !it.generation.expression.empty() && columns->contains(it.name);
+  };
+  if (table.has_envelope && (!columns || std::ranges::any_of(table.columns, is_generated))) {
     columns.emplace();
     for (const Column& column : table.columns) columns->insert(column.name);
   }
@@ -366,15 +370,17 @@ SqlResult<std::string> AnswerCheck::before_rows(const std::function<bool()>& goe
   const Instant began = io::read_monotonic();
   const Instant short_deadline = io::deadline_after(short_answer_wait);
   const Instant deadline = io::deadline_after(session_.backend.settings.pull_timeout);
-  for (;; follow_state()) {
+  for (bool has_awaited_fill = false;; follow_state()) {
     const Findings found = find();
     const auto has = [&](Finding::Kind kind, Finding::Wait wait) {
       return std::ranges::any_of(found, [&](const Finding& it) { return it.kind == kind && it.wait == wait; });
     };
     const bool is_early = !io::has_passed(short_deadline);
     bool waits = has(partial, may_help) ? is_early : has(partial, helps);
+    // A fill covers the input as of its start, so whoever has waited for it also waits for the round after it.
+    has_awaited_fill = has_awaited_fill || has(partial, helps);
     // ksqlDB's clients poll, and a stopped input keeps the answer old anyway.
-    waits = waits || (is_early && !is_ksql_ && has(old, may_help) && !has(old, is_useless));
+    waits = waits || ((is_early || has_awaited_fill) && !is_ksql_ && has(old, may_help) && !has(old, is_useless));
     if (!waits || has(partial, is_useless) || (has(wrong, is_useless) && !is_ksql_) || io::has_passed(deadline))
       return verdict(found);
     if (!goes_on()) return invalid("The query was closed.");

@@ -38,7 +38,7 @@ struct PostgresReply final : ResultEncoder {
   bool only_describes() const override { return call.kind == pg::Call::Kind::describe; }
 
   SqlResult<void> begin(std::string& out, const Columns& planned, const http::Headers& headers) override {
-    columns = pg::result_columns(*query, planned);
+    columns = pg::result_columns(*query, planned, translation);
     // The precision may depend on a parameter's value.
     if (!call.parameter_types.empty())
       for (pg::PgColumn& column : columns) column.modifier = -1;

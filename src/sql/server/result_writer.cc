@@ -14,6 +14,7 @@
 #include "sql/server/errors.h"
 #include "sql/types/database_type.h"
 #include "sql/types/json_value.h"
+#include "sql/types/scales.h"
 
 namespace highwater::sql {
 namespace {

@@ -91,6 +91,7 @@ struct Expr {
   std::int64_t calendar_days = 0;  // of an interval_literal: how much of it was written as days
   std::shared_ptr<OuterValue> outer = {};
   std::string interval_text = {};  // of an interval_literal: as written, unless the planner has made it
+  std::string_view keyword = {};   // of a call in SQL's own syntax, if `text` is another name
 };
 
 ExprPtr make_expr(Expr node);

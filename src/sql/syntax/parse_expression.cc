@@ -681,9 +681,15 @@ class ExpressionParser {
       }
     }
     position_nesting_ = outer_position;
+    const std::string_view keyword = name == "SUBSTRING" ? "SUBSTRING" : name == "POSITION" ? "POSITION" : "";
     if (args.size() == 1) name = keyword_arguments(name, args);
     end_arguments(name, is_distinct, args);
-    AggregateCall parts{node(ExprKind::call, at, name, std::move(args)), is_distinct};
+    AggregateCall parts{finish({.kind = ExprKind::call,
+                                .text = std::string(name),
+                                .args = std::move(args),
+                                .position = at,
+                                .keyword = keyword}),
+                        is_distinct};
     if (accept_constructor("FILTER", "(")) {
       in_.expect("WHERE");
       parts.filter = expression();

@@ -84,58 +84,73 @@ namespace {
 
 // As in PostgreSQL's catalog.
 std::string catalog_name_of(const TypeName& type) {
-  constexpr std::pair<std::string_view, std::string_view> names[] = {
-      {"SMALLINT", "INT2"},   {"INT", "INT4"},     {"INTEGER", "INT4"},  {"BIGINT", "INT8"},
-      {"REAL", "FLOAT4"},     {"FLOAT", "FLOAT8"}, {"DOUBLE", "FLOAT8"}, {"DOUBLE PRECISION", "FLOAT8"},
-      {"DECIMAL", "NUMERIC"}, {"BOOLEAN", "BOOL"}, {"BYTES", "BYTEA"},   {"TIMESTAMP WITH TIME ZONE", "TIMESTAMPTZ"}};
-  if (type.name == "[]") return catalog_name_of(type.arguments[0]);
+  constexpr std::pair<std::string_view, std::string_view> names[] = {{"SMALLINT", "INT2"},
+                                                                     {"INT", "INT4"},
+                                                                     {"INTEGER", "INT4"},
+                                                                     {"BIGINT", "INT8"},
+                                                                     {"REAL", "FLOAT4"},
+                                                                     {"FLOAT", "FLOAT8"},
+                                                                     {"DOUBLE", "FLOAT8"},
+                                                                     {"DOUBLE PRECISION", "FLOAT8"},
+                                                                     {"DECIMAL", "NUMERIC"},
+                                                                     {"BOOLEAN", "BOOL"},
+                                                                     {"BYTES", "BYTEA"},
+                                                                     {"STRING", "TEXT"},
+                                                                     {"TIMESTAMP WITH TIME ZONE", "TIMESTAMPTZ"}};
+  if (type.name == "[]" || type.name == "ARRAY") return catalog_name_of(type.arguments[0]);
   for (const auto& [written, name] : names)
     if (type.name == written) return std::string(name);
   return type.name;
 }
 
-bool is_case(const Expr& expr) { return expr.kind == ExprKind::searched_case || expr.kind == ExprKind::simple_case; }
+// As in PostgreSQL, the name of a column or function outlasts the casts around it and a CASE that ends with it.
+struct ImplicitName {
+  std::string text = "?COLUMN?";
+  bool lasts = false;
+};
 
-// The name of a column or function, which outlasts the casts around it and a CASE that ends with it. Or empty.
-std::string lasting_name(const ExprPtr& expr) {
-  if (expr->kind == ExprKind::cast || expr->kind == ExprKind::subscript) return lasting_name(expr->args[0]);
-  if (is_case(*expr)) {
-    const bool has_else = (expr->args.size() % 2 == 1) == (expr->kind == ExprKind::searched_case);
-    return has_else ? lasting_name(expr->args.back()) : "";
+ImplicitName implicit_name_of(const ExprPtr& expr);
+
+ImplicitName lasting_name_or(const ExprPtr& expr, std::string otherwise) {
+  const ImplicitName name = implicit_name_of(expr);
+  return name.lasts ? name : ImplicitName{std::move(otherwise)};
+}
+
+// The parser and the parameters of PostgreSQL's clients make calls of much else.
+ImplicitName name_of_call(const Expr& call) {
+  if (call.text == collate_function && !call.args.empty()) return implicit_name_of(call.args[0]);
+  if (std::ranges::count(call.names, "CAST") > 0) return lasting_name_or(call.args[0], "VARCHAR");
+  if (std::ranges::count(call.names, "EXTRACT") > 0) return {"EXTRACT", true};
+  if (!call.names.empty() || call.text.starts_with("JSON_GET") || call.text == "TO_BYTES" || call.text == "FILTER")
+    return {};
+  if (!call.keyword.empty()) return {std::string(call.keyword), true};
+  return {call.text == "TRIM" ? "BTRIM" : call.text, call.text != "TIMESTAMPTZ"};
+}
+
+ImplicitName implicit_name_of(const ExprPtr& expr) {
+  using enum ExprKind;
+  const ExprKind kind = expr->kind;
+  if (is_over(*expr)) return implicit_name_of(split_over(*expr).call);
+  if (kind == aggregate_call) return implicit_name_of(split_aggregate(expr).call);
+  if (kind == call) return name_of_call(*expr);
+  if (kind == column || kind == field) return {expr->text, true};
+  if (kind == subscript) return implicit_name_of(expr->args[0]);
+  if (kind == cast) return lasting_name_or(expr->args[0], catalog_name_of(*expr->type));
+  if (kind == interval_literal) return {"INTERVAL"};
+  if (kind == searched_case || kind == simple_case) {
+    const bool has_else = (expr->args.size() % 2 == 1) == (kind == searched_case);
+    return has_else ? lasting_name_or(expr->args.back(), "CASE") : ImplicitName{"CASE"};
   }
-  const std::string name = implicit_name(expr);
-  return name == "?COLUMN?" && expr->kind != ExprKind::scalar_query ? "" : name;
+  if (kind == exists_query) return {"EXISTS", true};
+  if (kind == make_array || (kind == scalar_query && !expr->text.empty())) return {"ARRAY", true};
+  if (kind != scalar_query || !expr->query->select[0].expr) return {};
+  const SelectItem& item = expr->query->select[0];
+  return {item.alias.empty() ? implicit_name(item.expr) : item.alias, true};
 }
 
 }  // namespace
 
-std::string implicit_name(const ExprPtr& expr) {
-  // A parameter is bound as a CAST, and has no name.
-  if (is_case(*expr) || (expr->kind == ExprKind::cast && expr->text == "::")) {
-    std::string name = lasting_name(expr);
-    if (!name.empty()) return name;
-    return is_case(*expr) ? "CASE" : catalog_name_of(*expr->type);
-  }
-  if (expr->kind == ExprKind::cast || expr->kind == ExprKind::subscript) return implicit_name(expr->args[0]);
-  if (expr->kind == ExprKind::call && expr->text == collate_function && !expr->args.empty())
-    return implicit_name(expr->args[0]);
-  if (expr->kind == ExprKind::make_array) return "ARRAY";
-  if (expr->kind == ExprKind::aggregate_call) return implicit_name(split_aggregate(expr).call);
-  if (is_over(*expr)) return implicit_name(split_over(*expr).call);
-  if (expr->kind == ExprKind::call && std::ranges::count(expr->names, "CAST") > 0) return implicit_name(expr->args[0]);
-  if (expr->kind == ExprKind::exists_query) return "EXISTS";
-  if (expr->kind == ExprKind::call && std::ranges::count(expr->names, "EXTRACT") > 0) return "EXTRACT";
-  if (expr->kind == ExprKind::scalar_query) {
-    if (!expr->text.empty()) return expr->text;
-    const SelectItem& item = expr->query->select[0];
-    if (item.expr) return item.alias.empty() ? implicit_name(item.expr) : item.alias;
-  }
-  const bool has_name = expr->kind == ExprKind::column || expr->kind == ExprKind::field ||
-                        (expr->kind == ExprKind::call && expr->names.empty());
-  if (expr->kind == ExprKind::call && expr->text.starts_with("JSON_GET")) return "?COLUMN?";  // an operator
-  // A parameter has the same name with every value.
-  return has_name && expr->text != "TO_BYTES" && expr->text != "FILTER" ? expr->text : "?COLUMN?";
-}
+std::string implicit_name(const ExprPtr& expr) { return implicit_name_of(expr).text; }
 
 std::vector<ExprPtr> own_expressions(const Query& query) {
   std::vector<ExprPtr> all{query.where, query.having};

@@ -150,6 +150,19 @@ Collator::Mapping of_characters(std::uint32_t (*weight)(std::uint32_t)) {
   };
 }
 
+// Any other byte is no letter, so it also ends a word.
+std::string with_ascii_case(std::string_view text, WantedCase wanted) {
+  std::string result;
+  bool is_in_word = false;
+  for (const char byte : text) {
+    const bool is_upper = byte >= 'A' && byte <= 'Z', is_lower = byte >= 'a' && byte <= 'z';
+    const bool wants_upper = wanted == WantedCase::upper || (wanted == WantedCase::title && !is_in_word);
+    result += (wants_upper ? is_lower : is_upper) ? static_cast<char>(byte ^ ('a' - 'A')) : byte;
+    is_in_word = is_upper || is_lower || (byte >= '0' && byte <= '9');
+  }
+  return result;
+}
+
 // BYTES are compared as signed numbers.
 void flip_signs(std::string& bytes) {
   for (char& byte : bytes) byte = static_cast<char>(byte ^ '\x80');
@@ -192,6 +205,8 @@ std::string collation_library_versions() {
 }
 
 Collator::Mapping case_mapping(std::string_view collation, WantedCase wanted) {
+  if (collation == byte_collation || collation == "POSIX" || collation == "ucs_basic" || collation.ends_with(".ASCII"))
+    return [wanted](std::string_view text) { return with_ascii_case(text, wanted); };
   if (!collation.contains(icu_suffix) || !Collator::open(collation)) return {};
   return [wanted, locale = std::string(collation.substr(0, collation.rfind(icu_suffix)))](std::string_view text) {
     constexpr std::size_t max_growth = 3;  // of a letter in UTF-16, and of a unit in UTF-8

@@ -14,6 +14,8 @@
 namespace highwater::sql {
 
 inline constexpr char byte_collation[] = "C";
+// Of text that comes from no database. It has the same order, but knows the cases of all letters.
+inline constexpr char usual_collation[] = "C.UTF-8";
 
 // Whether it has a collation, unlike a uuid or an enum. The second also holds for an array.
 bool is_text(const Type& type);
@@ -29,7 +31,7 @@ bool has_spellings(const Type& type);
 std::string collation_library_versions();
 
 enum class WantedCase : std::uint8_t { lower, upper, title };
-// Empty unless the collation is one of ICU's, whose cases depend on the language and may change the length.
+// Empty unless the collation knows only ASCII, or is one of ICU's, whose cases depend on the language.
 std::function<std::string(std::string_view)> case_mapping(std::string_view collation, WantedCase wanted);
 
 // Immutable, and usable by several threads at once.

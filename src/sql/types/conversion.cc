@@ -11,6 +11,7 @@
 #include "serde/datetime/calendar.h"
 #include "sql/types/database_type.h"
 #include "sql/types/microseconds.h"
+#include "sql/types/scales.h"
 
 namespace highwater::sql {
 namespace {
@@ -60,13 +61,9 @@ std::optional<Value> convert_to_decimal(const Value& value, const Type& from, co
   } else {
     number = from.is(TypeKind::float64) ? serde::Decimal::from_double(value.as_double()) : value.as_decimal();
   }
-  if (number)
-    number = number->with_scale(
-        to.scale(), conversion == Conversion::cast ? serde::Rounding::half_up : serde::Rounding::unnecessary);
-  if (!number || number->precision() > to.precision()) return std::nullopt;
-  const bool has_own_scale =
-      has_varying_scale(from) && value.as_decimal().scale() < from.scale() && from.scale() <= to.scale();
-  return has_own_scale ? value : Value::decimal(*number);
+  if (!number) return std::nullopt;
+  return decimal_value(*number, to,
+                       conversion == Conversion::cast ? serde::Rounding::half_up : serde::Rounding::unnecessary);
 }
 
 std::optional<Value> convert_to_temporal(const Value& value, const Type& from, const Type& to) {

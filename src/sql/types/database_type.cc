@@ -108,22 +108,6 @@ Type varying_decimal(int whole_digits, int scale) {
   return Type::decimal(whole_digits + scale, scale).with_database_type({DatabaseType::Kind::varying_scale});
 }
 
-serde::Decimal significant_digits(const Value& value, const Type& type) {
-  if (!has_varying_scale(type) || value.as_decimal().scale() < type.scale()) return value.as_decimal();
-  const serde::Decimal number = value.as_decimal().without_trailing_zeros();
-  return number.scale() >= 0 ? number : number.with_scale(0).value_or(number);
-}
-
-Value with_full_scales(Value value, const Type& type) {
-  if (value.type() == serde::Type::decimal && value.as_decimal().scale() < type.scale())
-    return value.as_decimal().with_scale(type.scale()).transform(Value::decimal).value_or(value);
-  if (value.is_null() || !type.is_nested() || !type.contains(TypeKind::decimal)) return value;
-  const std::span<Value> items = value.mutable_items();
-  for (std::size_t i = 0; i < items.size(); ++i)
-    items[i] = with_full_scales(std::move(items[i]), type.fields()[i % type.fields().size()].type);
-  return value;
-}
-
 Value canonical_value(const Value& value, const DatabaseType& type) {
   if (type.kind != DatabaseType::Kind::padded && type.kind != DatabaseType::Kind::uuid) return value;
   if (value.type() == serde::Type::array) {
@@ -151,14 +135,6 @@ std::optional<std::string> parse_uuid(std::string_view text) {
     return std::nullopt;
   for (const std::size_t at : {20U, 16U, 12U, 8U}) digits.insert(at, "-");
   return digits;
-}
-
-Value padded_value(const Value& value, const DatabaseType& type) {
-  if (value.type() != serde::Type::string) return value;
-  std::string text(value.as_string());
-  const auto characters =
-      static_cast<std::uint32_t>(std::ranges::count_if(text, [](char byte) { return (byte & 0xc0) != 0x80; }));
-  return Value::string(text.append(type.length - std::min(type.length, characters), ' '));
 }
 
 }  // namespace highwater::sql

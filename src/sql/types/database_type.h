@@ -81,17 +81,9 @@ Type real_type();
 // By default, for a numeric whose digits no operand limits.
 Type varying_decimal(int whole_digits = 38, int scale = 38);
 
-// A number of an exact type, with the scale that it has in PostgreSQL. A numeric has that if it has fewer places than
-// its type. Otherwise the scale is lost, and the zeros at the end only fill the DECIMAL.
-serde::Decimal significant_digits(const Value& value, const Type& type);
-// With the scale of its type, at any depth. Keys and topics need that, because they are bytes.
-Value with_full_scales(Value value, const Type& type);
-
 // The form that rows have of a uuid, of a char(n), or of such strings in an array.
 Value canonical_value(const Value& value, const DatabaseType& type);
 // The standard form of any spelling that PostgreSQL accepts.
 std::optional<std::string> parse_uuid(std::string_view text);
-// The string as the database stores it.
-Value padded_value(const Value& value, const DatabaseType& type);
 
 }  // namespace highwater::sql

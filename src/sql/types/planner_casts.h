@@ -32,6 +32,15 @@ inline ExprPtr cast_by_name(const ExprPtr& expr, std::string_view type, std::vec
        .position = expr->position});
 }
 
+// `type` is a numeric without a declared scale, or an array of them. The parser reads NUMERIC(p, s) as a DECIMAL.
+inline ExprPtr cast_to_numeric(const ExprPtr& expr, const Type& type) {
+  const Type& number = type.is(TypeKind::array) ? type.element() : type;
+  Expr cast = *cast_by_name(expr, "NUMERIC", {number.precision(), number.scale()});
+  if (type.is(TypeKind::array))
+    cast.type = std::make_shared<TypeName>(TypeName{.name = "[]", .arguments = {*cast.type}});
+  return make_expr(std::move(cast));
+}
+
 // `type` is a calendar interval, a precise time, a TIMESTAMP or a TIME(6).
 inline ExprPtr cast_to_time_type(const ExprPtr& expr, const Type& type) {
   if (is_calendar_interval(type)) return cast_by_name(expr, calendar_interval_cast);

@@ -141,8 +141,7 @@ void append_typed_output(std::string& out, const Value& value, const Type& type,
     append_timestamp(out, *time, with_milliseconds(type), zone);
   } else if (is_interval_type(type)) {
     append_interval_value(out, value, type);
-  } else if (has_varying_scale(type)) {
-    out += significant_digits(value, type).to_string();
+
   } else if (!type.is(TypeKind::float64) || !std::isfinite(value.as_double())) {
     append_postgres_output(out, value, type);
   } else if (is_real(type)) {

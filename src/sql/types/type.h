@@ -61,7 +61,7 @@ struct DatabaseType {
     local_time,     // timestamp, in the session's zone. A TIMESTAMP that is neither is in UTC
     duration,       // interval, as a BIGINT of milliseconds
     real,           // a DOUBLE that fits a float
-    varying_scale,  // numeric. See significant_digits()
+    varying_scale,  // numeric. See scales.h
     money,          // a DECIMAL
     smallint,       // an INTEGER
     // Only in queries of PostgreSQL's catalog, so these are never stored. See system_type.h.

@@ -87,8 +87,16 @@ Result<Table> Table::create(std::string name, std::span<const ColumnInfo> column
       if (info.key_position)
         return failure(fmt::format("the key's column {}.{} is of the unknown type {}; see include.unknown.datatypes",
                                    made.name_, info.name, info.type_name));
-      log.warn("Leaving out the column {}.{} of type {}; see include.unknown.datatypes", made.name_, info.name,
-               info.type_name);
+      const std::string field = adjusted_name(info.name, options.field_name_mode, false);
+      // A masked or truncated input would give another result.
+      const bool is_computable =
+          info.stated_type.starts_with("generated:") && options.masks.empty() && options.truncations.empty();
+      stated.push_back({field, is_computable ? info.stated_type : "absent"});
+      if (!info.collation.empty()) stated.push_back({field, collation_entry(info.collation)});
+      // A column that the database does not send has no type.
+      if (!info.type_name.empty())
+        log.warn("Leaving out the column {}.{} of type {}; see include.unknown.datatypes", made.name_, info.name,
+                 info.type_name);
       continue;
     }
     Column column{info.name, cell, {adjusted_name(info.name, options.field_name_mode, false), *info.schema}};

@@ -227,7 +227,9 @@ void fill_columns(Filler& out, const Entry& entry) {
     if (type.is_temporal() || id == oids::interval) fraction = Value::int32(id == oids::date ? 0 : 3);
     ++number;
     out.add(out.database, entry.name, swap_case(column.name), number, is_required(entry, number) ? "NO" : "YES",
-            kind_of(id) == TypeKind::array ? "ARRAY" : type_text(id),
+            kind_of(id) == TypeKind::array ? "ARRAY"
+            : id == oids::bpchar           ? "character"
+                                           : type_text(id),
             id == oids::text ? Value::int32(1 << 30) : Value(), precision, radix, scale, fraction, out.database,
             name_of_type(id), std::to_string(number));
   }

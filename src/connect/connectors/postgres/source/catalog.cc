@@ -51,6 +51,32 @@ TaskResult<> check_generated_columns(const Relation& relation, const Attributes&
   return {};
 }
 
+// Each event has the expression, so it must be short. A reader could take a user's function for one of its own.
+constexpr std::string_view generation_query = R"(
+SELECT encode(convert_to(expression, 'UTF8'), 'hex')
+FROM pg_catalog.pg_attribute JOIN pg_catalog.pg_attrdef d ON adrelid = attrelid AND adnum = attnum,
+     format('(%s)::%s', pg_get_expr(adbin, adrelid), format_type(atttypid, atttypmod)) expression
+WHERE attrelid = {} AND attnum = {} AND octet_length(expression) <= 500 AND NOT EXISTS (
+  SELECT FROM pg_catalog.pg_depend WHERE refclassid IN ('pg_proc'::regclass, 'pg_operator'::regclass)
+    AND ((classid, objid) = ('pg_attrdef'::regclass, d.oid) OR (classid, objid, objsubid) = ('pg_class'::regclass, attrelid, attnum))))";
+
+// The generated columns that the events lack, with what a reader needs to compute them (docs/formats/connectors.md).
+TaskResult<std::vector<capture::ColumnInfo>> unpublished_columns(postgres::Connection& connection,
+                                                                 const Relation& relation, const Attributes& attributes,
+                                                                 std::map<std::int64_t, std::string>& collations) {
+  std::vector<capture::ColumnInfo> columns;
+  for (std::size_t place = 0; place < attributes.size(); ++place) {
+    const Attribute& attribute = attributes[place];
+    if (!attribute.is_generated || has_column(relation, attribute)) continue;
+    HW_ASSIGN(const postgres::Rows rows,
+              connection.query(fmt::format(generation_query, relation.id, attribute.number)));
+    columns.push_back({.name = attribute.column.name,
+                       .stated_type = rows.size() > 0 ? fmt::format("generated:{}:{}", place, rows.text(0, 0)) : "",
+                       .collation = collations[attribute.number]});
+  }
+  return columns;
+}
+
 // False if message.key.columns names no column of the table.
 bool key_from_options(const Relation& relation, const Options& options, ColumnInfos& columns, const Logger& log) {
   const auto names = map_items(columns, &ColumnInfo::name);
@@ -163,12 +189,13 @@ TaskResult<Table> describe_table(postgres::Connection& connection, const Relatio
     columns[cell].collation = collations[attribute->number];
   }
   HW_TRY(check_generated_columns(relation, attributes, options, log));
+  HW_ASSIGN(const auto unpublished, unpublished_columns(connection, relation, attributes, collations));
   const bool has_own_key = key_from_options(relation, options, columns, log);
   if (!has_own_key) HW_TRY(complete_key(relation, attributes, columns, log));
   const auto create = [&](KeyFormat format) {
     ColumnInfos keyed = columns;
     if (!has_own_key && format != KeyFormat::first) prefer_primary_key(relation, attributes, keyed);
-    return Table::create(relation.schema, relation.name, keyed, format, options, log, collations[0]);
+    return Table::create(relation.schema, relation.name, keyed, format, options, log, collations[0], unpublished);
   };
   HW_ASSIGN(auto table, or_fatal(create(options.key_format)));
   if (options.key_format == KeyFormat::unknown) {

@@ -14,7 +14,7 @@ namespace highwater::connect::postgres_source {
 TaskResult<cdc::Collations> read_collations(postgres::Connection& connection, const Options& options);
 
 // With the names of docs/formats/connectors.md. By the numbers of those columns of a table that differ from the
-// database, which has the number 0 unless it differs from `C`.
+// database, which has the number 0.
 TaskResult<std::map<std::int64_t, std::string>> read_collation_names(postgres::Connection& connection,
                                                                      std::uint32_t table);
 

@@ -56,7 +56,7 @@ void set_schemas(const std::string& table, const ColumnInfo& info, const ColumnT
 
 std::size_t padded_length_of(const TypeInfo& type) {
   constexpr std::int32_t header_bytes = 4;
-  const bool is_padded = type.name == "bpchar" && !type.is_array && type.modifier > header_bytes;
+  const bool is_padded = type.name == "bpchar" && type.modifier > header_bytes;
   return is_padded ? static_cast<std::size_t>(type.modifier - header_bytes) : 0;
 }
 
@@ -105,13 +105,14 @@ const Cell& current_cell(const Tuple& tuple, const Tuple* previous, std::size_t 
 
 Result<Table> Table::create(const std::string& schema, const std::string& name, const std::vector<ColumnInfo>& columns,
                             KeyFormat format, const Options& options, const Logger& log,
-                            std::string_view database_collation) {
+                            std::string_view database_collation, std::span<const capture::ColumnInfo> unpublished) {
   const std::string full_name = schema + "." + name;
   std::vector<CellType> cells;
   std::vector<capture::ColumnInfo> fields;
   for (const ColumnInfo& info : columns) {
     const auto type = find_type(info, format, options);
-    cells.push_back({type, info.type.full_name(), info.is_identity, padded_length_of(info.type), info.name});
+    cells.push_back({type, info.type.full_name(), info.is_identity,
+                     info.type.is_array ? 0 : padded_length_of(info.type), info.name});
     fields.push_back({.name = info.name,
                       .type_name = info.type.name,
                       .key_position = info.key_position,
@@ -120,6 +121,7 @@ Result<Table> Table::create(const std::string& schema, const std::string& name, 
                       .collation = info.collation});
     if (type) set_schemas(full_name, info, *type, format, options, fields.back());
   }
+  fields.insert(fields.end(), unpublished.begin(), unpublished.end());
   const Schema block_schema = source_schema();
   HW_ASSIGN(capture::Table events,
             capture::Table::create(full_name, fields, block_schema, options, log, database_collation));

@@ -6,6 +6,7 @@
 #include <map>
 #include <optional>
 #include <set>
+#include <span>
 #include <string>
 #include <utility>
 #include <vector>
@@ -54,7 +55,8 @@ class Table {
   // `columns` are those of a tuple. The options must outlive the table.
   static Result<Table> create(const std::string& schema, const std::string& name,
                               const std::vector<ColumnInfo>& columns, KeyFormat format, const Options& options,
-                              const Logger& log, std::string_view database_collation = {});
+                              const Logger& log, std::string_view database_collation = {},
+                              std::span<const capture::ColumnInfo> unpublished = {});
 
   const std::string& full_name() const { return events_.full_name(); }
   const capture::Table& events() const { return events_; }
