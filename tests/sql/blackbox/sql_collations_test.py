@@ -12,6 +12,7 @@ from tests.harness.connect.connect_api import cluster_settings, create
 from tests.harness.databases.mysql import MARIADB, MySql
 from tests.harness.databases.postgres import PROGRAMS, Postgres, literal
 from tests.sql.support.answers import AnswersTest
+from tests.sql.support.captured_types import FIRST_ID
 from tests.sql.support.postgres_client import Client
 from tests.sql.support.server import eventually
 
@@ -143,6 +144,8 @@ class OfPostgresql(CollationsTest):
         self.replace_server()
         self.change()
         self.compare({"SELECT * FROM leading_ids": query}, self.ask)
+        self.database.run('ALTER TABLE t ALTER usual TYPE text COLLATE "default"; DELETE FROM t WHERE id = 2', database="words")
+        self.compare({"SELECT * FROM leading_ids": query, query: query}, self.ask)
 
     @unittest.skipUnless(os.path.exists("/usr/share/i18n/locales/en_US"), "needs Debian's locales")
     def test_collation_of_the_c_library(self) -> None:
@@ -156,13 +159,13 @@ class OfPostgresql(CollationsTest):
 
     def test_bytes_and_unknown_orders(self) -> None:
         database = self.enterContext(Postgres())
-        database.run(r"CREATE TABLE t (id int PRIMARY KEY, address inet); INSERT INTO t VALUES (1, '10.0.0.9'), (2, '9.0.0.1')")
+        database.run(r"CREATE TABLE t (id int PRIMARY KEY, span int4range); INSERT INTO t VALUES (1, '[10,20)'), (2, '[9,20)')")
         self.start()
-        self.declare(self.capture(database, "public.t", {}), ["address"])
-        self.await_answer("SELECT address FROM t WHERE id = 2", ["9.0.0.1"])
-        for query in ("SELECT id FROM t ORDER BY address", "SELECT MAX(address) FROM t", "SELECT id FROM t WHERE address < '10.0.0.1'"):
+        self.declare(self.capture(database, "public.t", {}), ["span"])
+        self.await_answer("SELECT span FROM t WHERE id = 2", ["[9,20)"])
+        for query in ("SELECT id FROM t ORDER BY span", "SELECT MAX(span) FROM t", "SELECT id FROM t WHERE span < '[10,11)'"):
             self.assertIn("cast it to TEXT", self.failure(query))
-        self.await_answer("SELECT id FROM t ORDER BY address::text", ["1"], ["2"])
+        self.await_answer("SELECT id FROM t ORDER BY span::text", ["1"], ["2"])
         self.await_answer(r"SELECT '\x80'::bytea > '\x6100', MAX(b) FROM (SELECT '\xff'::bytea AS b UNION ALL SELECT '\x00'::bytea) s", ["t", r"\xff"])
         for name, error in {'"../en_US"': "not the name of a collation", "utf8mb4_turkish_ci": "none of MySQL's usual ones"}.items():
             self.assertIn(error, self.failure(f"SELECT 'a' COLLATE {name} < 'b'"))
@@ -182,6 +185,21 @@ class OfMariaDb(CollationsTest):
         queries = [*QUERIES, "SELECT id FROM t WHERE X LIKE 'a%' OR X LIKE '_MILE'"]
         self.compare_under_changes(for_columns(queries, *self.COLUMNS), for_columns(queries[2:9], "general"), database.sql,
                                    lambda: database.sql(f"DELETE FROM t WHERE id % 5 = 0; INSERT INTO t VALUES {rows_of(WORDS, range(40, 60), 5)}"))
+
+    def test_enums_and_sets(self) -> None:
+        database = self.enterContext(MySql())
+        database.sql("CREATE TABLE t (id int PRIMARY KEY, size enum('small', 'Medium', 'large'), tags set('y', 'x'), token uuid, ip inet6);"
+                     "INSERT INTO t (id, size, tags) VALUES (1, 'large', 'x'), (2, 'small', 'y,x'), (3, 'medium', ''), (4, 'small', 'y');"
+                     f"UPDATE t SET token = '{FIRST_ID}' WHERE id = 2")
+        self.start()
+        self.declare(self.capture(database, ".*[.]t", {}), ["size", "tags", "token", "ip"])
+        queries = ["SELECT id FROM t ORDER BY size, id LIMIT 3", "SELECT id FROM t WHERE size = 'MEDIUM' OR size > 'p' OR tags = 'X'",
+                   "SELECT MIN(size) AS a, MAX(size) AS b FROM t", "SELECT size, tags, COUNT(*) AS n FROM t GROUP BY size, tags",
+                   f"SELECT id FROM t WHERE token = '{FIRST_ID.upper()}'"]
+        self.compare_under_changes(queries, queries[:1], database.sql, lambda: database.sql("UPDATE t SET size = 'large' WHERE id = 4"))
+        for column in "tags", "token":
+            self.assertIn("cast it to TEXT", self.failure(f"SELECT id FROM t ORDER BY {column}"))
+        self.assertIn("no change event has named its collation", self.failure("SELECT id FROM t WHERE ip = '::1'"))
 
     def test_weight_of_each_letter(self) -> None:
         database = self.enterContext(MySql())

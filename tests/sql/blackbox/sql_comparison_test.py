@@ -107,9 +107,7 @@ def has_other_rounding_errors(case: Case) -> bool:
 
 # By the first cell of their row in the manual.
 DIFFERENCES: dict[str, Callable[[Case], bool]] = {
-    "zeros at the end of a `numeric`": lambda case: case.ours.type == 1700 and case.is_near(200),
     "a `numeric` below 10^-38": is_below_38_places,
-    "`exp`, `ln`, `log` and `power` of a `numeric`": lambda case: case.has(r"^(exp|ln|log|log10|pow|power)\(| \^ ") and case.ours.type == 1700 and case.is_near(14),
     "averages, variances and correlations in `double precision`": has_other_rounding_errors,
     "`percentile_cont` of intervals": lambda case: case.has("percentile_cont") and is_same_length(case),
     "a cast to `varchar(n)`": lambda case: (case.ours.type, case.theirs.type) == (25, 1043) and case.ours.text == case.theirs.text,

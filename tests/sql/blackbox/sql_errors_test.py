@@ -40,8 +40,7 @@ class Filling(ViewsTest):
         self.produce("many", 200_000)
         self.ksql("CREATE MATERIALIZED VIEW counted AS SELECT k, COUNT(*) AS n FROM many GROUP BY k;"
                   "CREATE MATERIALIZED VIEW summed AS SELECT SUM(n) AS n FROM counted;")
-        # On a busy machine, it may still warn that it is old.
-        self.assertEqual(self.read("SELECT n FROM summed")[0], [["200000"]])
+        self.assertEqual(self.read("SELECT n FROM summed"), ([["200000"]], ""))
 
     def test_a_view_that_cannot_fill_is_refused_also_after_a_restart(self):
         settings = {"highwater.sql.pull.timeout.ms": 1000}
@@ -199,6 +198,20 @@ class FailedValues(ViewsTest):
         self.ksql("INSERT INTO shares VALUES ('d', 2, 1);")
         self.assertEqual(self.await_outcome("SELECT n FROM twice", lambda _rows, _warnings, error: not error)[0], [["34"]])
         self.assert_rows("SELECT n FROM twice;", [[34]])
+
+    def test_the_topic_of_a_view_lacks_a_row_while_it_fails(self):
+        self.start()
+        self.ksql(table("parted") + "INSERT INTO parted VALUES ('a', 2, 1); INSERT INTO parted VALUES ('b', 0, 1);")
+        view = "CREATE OR REPLACE MATERIALIZED VIEW tenths AS SELECT k, 10 / v AS n FROM parted{};"
+        self.ksql(view.format("") + "CREATE STREAM seen (n INT) WITH (kafka_topic='TENTHS', format='JSON');")
+        self.await_failure("SELECT n FROM tenths", "has 1 row in")
+        self.follow_advice(self.failure("SELECT n FROM tenths"))
+        self.await_answer("SELECT * FROM tenths", ["a", "5"])
+        self.ksql("INSERT INTO parted VALUES ('a', 0, 1); INSERT INTO parted VALUES ('b', 5, 1);")
+        self.await_answer("SELECT * FROM tenths", ["b", "2"])
+        self.ksql(view.format(" WHERE w > 0").replace(" AS S", " WITH (ON_ERROR='SKIP') AS S") + "INSERT INTO parted VALUES ('b', 0, 1); INSERT INTO parted VALUES ('a', 1, 1);")
+        self.await_answer("SELECT * FROM tenths", ["a", "10"])
+        self.await_answer("SELECT COUNT(*) - COUNT(n), MAX(n) FROM seen", ["0", "10"])
 
     def test_each_kind_of_step_recovers_with_its_row(self):
         self.start()
