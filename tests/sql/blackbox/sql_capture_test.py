@@ -208,7 +208,7 @@ class Events(ResultsTest):
         self.send("bad", 0, 1, "c", {"note": "kept", "n": "007"})
         eventually("the refusal", lambda: "column N: " in self.sql.post("/query", {"ksql": "SELECT * FROM bad_copy;"}).text)
         self.ksql("ALTER TABLE t SET (ON_ERROR='SKIP');")
-        self.assert_rows("SELECT * FROM bad_copy;", [[1, "kept", None]])
+        self.assertEqual(self.result("SELECT * FROM bad_copy;"), [])
         self.assertRegex(self.explain(query)["lastRecordError"]["message"], "column N: .*bad-0, offset 0")
         self.assertEqual(self.result("SELECT * FROM t EMIT CHANGES LIMIT 1;", {"auto.offset.reset": "earliest"}), [[1, "kept", None]])
         self.write("bad", 0, ('{"id": 1}', {"n": 1}, 1), ('{"id": 1, "part": 2}', None, 1))
