@@ -120,16 +120,23 @@ Columns Source::star_columns() const {
   Columns all;
   if (shown && !window) {
     for (const std::string& each : *shown)
-      if (const Column* column = find(each)) all.push_back(*column);
+      if (const Column* column = find(find(each) != nullptr ? each : upper_case(each))) all.push_back(*column);
     if (!has_envelope) return all;
     for (const Column& added : columns)
-      if (std::ranges::count(*shown, added.name) == 0) all.push_back(added);
+      if (std::ranges::count(all, added.name, &Column::name) == 0) all.push_back(added);
     return all;
   }
   all = with_role(columns, ColumnRole::key);
   for (const Column& column : columns)
     if (column.role != ColumnRole::key) all.push_back(column);
   return all;
+}
+
+std::string Source::spelling(const std::string& column) const {
+  if (!has_envelope || !shown) return column;
+  for (const std::string& each : *shown)
+    if (each.size() == column.size() && upper_case(each) == column && find(each) == nullptr) return each;
+  return column;
 }
 
 Columns Source::readable_columns() const {

@@ -101,7 +101,7 @@ struct Source {
   bool has_envelope = false;  // its records are change events, and its columns those of their rows
   bool skips_errors = false;  // ON_ERROR='SKIP'
   // Of a view: the columns that it has selected, in that order. Its topic has the key first, which may be generated.
-  // Of a captured table: its first columns, in the database's order.
+  // Of a captured table: its first columns, in the database's order. Their case may differ; see spelling().
   std::optional<std::vector<std::string>> shown;
   // Of a captured table whose columns were inferred: those of the database that its events lack.
   std::vector<std::string> absent = {};
@@ -127,6 +127,8 @@ struct Source {
   bool has_own_star() const { return shown && !window && !has_envelope; }
   // What `*` selects: the shown columns, and otherwise the key and then the rest.
   Columns star_columns() const;
+  // Inferred columns are in upper case. PostgreSQL's clients and views see a captured one as its database spells it.
+  std::string spelling(const std::string& column) const;
   // What a query can name: ROWTIME, ROWPARTITION, ROWOFFSET, the window bounds if any, then the declared columns.
   Columns readable_columns() const;
 };

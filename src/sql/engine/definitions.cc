@@ -14,6 +14,7 @@
 #include "sql/types/collation.h"
 #include "sql/types/interval_value.h"
 #include "sql/types/microseconds.h"
+#include "sql/types/postgres_output.h"
 
 namespace highwater::sql {
 namespace {
@@ -147,10 +148,9 @@ class SourceBuilder {
     for (const RecordPart part : {RecordPart::key, RecordPart::value}) HW_TRY(infer(part));
     if (source_.columns.empty())
       return invalid("The statement declares no columns, and its format has no schema to infer them from.");
-    // The views of an existing table rely on its order.
-    if (source_.has_envelope) source_.shown = existing ? existing->shown : database_order();
     if (existing && statement_.or_replace && source_.has_envelope && statement_.columns.empty())
       source_.columns = with_earlier_columns(*existing, source_);
+    if (source_.has_envelope) source_.shown = database_order(existing.get());
     if (source_.has_envelope) HW_TRY(add_database_types(source_, existing.get(), context_.environment));
     if (source_.has_envelope) add_declared_types(source_, statement_.columns, context_.catalog);
     const bool is_inferred = std::ranges::count(statement_.columns, ColumnRole::value, &ColumnDefinition::role) == 0;
@@ -367,19 +367,26 @@ class SourceBuilder {
     return {};
   }
 
-  // Nothing if the key comes first anyway.
-  std::optional<std::vector<std::string>> database_order() const {
-    Columns row = source_.columns;
-    if (statement_.columns.empty()) {
+  // Nothing if `*` has these names anyway. The views of an existing table rely on its order and spelling.
+  std::optional<std::vector<std::string>> database_order(const Source* existing) const {
+    std::vector<std::string> names;
+    if (!statement_.columns.empty()) {
+      if (existing != nullptr) return existing->shown;
+      for (const Column& column : source_.columns) names.push_back(column.name);
+    } else {
+      for (const Column& column : existing != nullptr ? existing->star_columns() : Columns())
+        names.push_back(existing->spelling(column.name));
       // Without known columns, inference skips no field of the key.
       Source unknown = source_;
       unknown.columns.clear();
-      row = infer_columns(unknown, RecordPart::value, context_.environment.registry(), nullptr).value_or(row);
-    }
-    std::vector<std::string> names;
-    for (const Column& field : row) {
-      const Column* column = source_.find(field.name);
-      names.push_back(column != nullptr ? field.name : upper_case(field.name));
+      const auto row =
+          infer_columns(unknown, RecordPart::value, context_.environment.registry(), nullptr, NameCase::keep);
+      for (const Column& field : row.value_or(Columns())) {
+        const std::string upper = upper_case(field.name);
+        const bool keeps_case = source_.find(upper) == nullptr;
+        if (existing == nullptr || existing->find(keeps_case ? field.name : upper) == nullptr)
+          names.push_back(keeps_case ? field.name : swap_case(field.name));
+      }
     }
     if (std::ranges::equal(names, source_.star_columns(), {}, {}, &Column::name)) return std::nullopt;
     return names;

@@ -149,14 +149,15 @@ SqlResult<void> check_format(const Source& source, RecordPart part) {
   return {};
 }
 
-SqlResult<Columns> infer_columns(Source& source, RecordPart part, const RegistryPtr& registry, const Source* pending) {
+SqlResult<Columns> infer_columns(Source& source, RecordPart part, const RegistryPtr& registry, const Source* pending,
+                                 NameCase usual) {
   DataFormat& format = source.format_of(part);
   if (!registry) return no_registry(format.kind);
   const auto found = format.schema_id ? registry->by_id(*format.schema_id, source.subject(part))
                                       : registry->by_version(source.subject(part));
   if (is_missing(found) && !format.schema_id && source.has_envelope) {
     if (const auto empty = registry->by_version(empty_table_subject(source, part)))
-      return columns_of_schema(source, part, *empty->schema, NameCase::upper);
+      return columns_of_schema(source, part, *empty->schema, usual);
   }
   if (is_missing(found) && !format.schema_id) {
     if (source.has_envelope && pending == nullptr)
@@ -173,7 +174,7 @@ SqlResult<Columns> infer_columns(Source& source, RecordPart part, const Registry
     return columns_of_schema(source, part, *schema, NameCase::upper);
   }
   HW_TRY(about_schema(source, part, found));
-  const NameCase names = format.schema_id ? NameCase::keep : NameCase::upper;
+  const NameCase names = format.schema_id ? NameCase::keep : usual;
   format.schema_id = found->id;
   return columns_of_schema(source, part, *found->schema, names);
 }

@@ -6,6 +6,7 @@
 #include <memory>
 
 #include "sql/catalog/source.h"
+#include "sql/formats/model.h"
 
 namespace highwater::sql {
 
@@ -16,7 +17,8 @@ SqlResult<void> check_format(const Source& source, RecordPart part);
 
 // Reads the schema with the format's id, or else the subject's latest one, whose id it then sets. `pending` may be a
 // source on the same topic whose schema is not registered yet.
-SqlResult<Columns> infer_columns(Source& source, RecordPart part, const RegistryPtr& registry, const Source* pending);
+SqlResult<Columns> infer_columns(Source& source, RecordPart part, const RegistryPtr& registry, const Source* pending,
+                                 NameCase usual = NameCase::upper);
 
 // The columns of a captured table with the database types that its latest schema shows, if it has one.
 std::optional<Columns> columns_as_registered(const Source& source, const RegistryPtr& registry);

@@ -107,6 +107,7 @@ SqlResult<const FunctionEntry*> find_function(std::string_view name, Position po
   if (const auto found = all_functions().find(name); found != all_functions().end()) return &found->second;
   constexpr std::pair<std::string_view, const char*> alternatives[] = {
       {"ANY", " To search an array, write ARRAY_CONTAINS(array, value)."},
+      {"ROW", " There are no composite types. Write (a, b) to compare rows, or use JSON_BUILD_OBJECT."},
       {"AGE", " It needs a materialized view or PostgreSQL's protocol. Elsewhere, subtract the times."},
       {"MAKE_INTERVAL",
        " It needs a materialized view or PostgreSQL's protocol. Elsewhere, write n * INTERVAL '1' DAY."},

@@ -20,7 +20,9 @@ struct Visible {
 
   const Type* find(const Expr& name) const {
     for (const auto& [alias, columns] : relations) {
-      const auto found = std::ranges::find(columns, name.text, &Column::name);
+      auto found = std::ranges::find(columns, name.text, &Column::name);
+      if (found == columns.end())
+        found = std::ranges::find(columns, upper_case(name.text), [](const Column& it) { return upper_case(it.name); });
       if (found != columns.end() && (name.qualifier.empty() || name.qualifier == alias)) return &found->type;
     }
     return outer != nullptr ? outer->find(name) : nullptr;

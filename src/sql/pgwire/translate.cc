@@ -251,12 +251,32 @@ class Translator {
       brackets_.pop_back();
       return is_list ? "" : "]";
     }
+    if (const std::size_t last = doubled_subquery_end(); last > 0)
+      needless_.insert({in_.position() + 1, in_.position() + last});
+    if (needless_.erase(in_.position()) > 0) {
+      in_.take();
+      return " ";
+    }
     const PgToken& token = in_.take();
     if (token.is_any({"(", ")", "select"})) is_in_list_ = token.is("(") && previous_.is("in");
     if (token.is("[")) brackets_.push_back(false);
     if (token.is("@>")) return " @>";  // the engine's names may end with @
     if (token.text.starts_with('"') && !keeps_case_) return swap_case(token.text);
     return std::string(token.text);
+  }
+
+  // The engine would take `IN ((SELECT ...))` for a list of one value. Returns the distance of the inner closing
+  // parenthesis, or 0.
+  std::size_t doubled_subquery_end() const {
+    if (!previous_.is("in") || !in_.peek().is("(") || !in_.peek(1).is("(") || !in_.peek(2).is_any({"select", "with"}))
+      return 0;
+    std::size_t ahead = 2;
+    for (std::size_t depth = 1; depth > 0; ++ahead) {
+      if (depth > max_nesting || in_.peek(ahead).kind == end) return 0;
+      if (in_.peek(ahead).is("(")) ++depth;
+      if (in_.peek(ahead).is(")")) --depth;
+    }
+    return in_.peek(ahead).is(")") ? ahead - 1 : 0;
   }
 
   // Only a system table keeps its schema.
@@ -514,11 +534,12 @@ class Translator {
   bool is_query_ = false;    // or a view
   bool is_in_list_ = false;  // directly within IN (...)
   PgToken previous_;
-  int row_count_depth_ = -1;       // the open parentheses and CASEs of such a count; -1 outside one
-  std::vector<bool> brackets_;     // for each open one: whether it has become the list of IN
-  std::set<std::size_t> seen_;     // parameters
-  std::set<std::size_t> texts_;    // those that were first compared with a literal
-  std::size_t constants_end_ = 0;  // in the text
+  int row_count_depth_ = -1;        // the open parentheses and CASEs of such a count; -1 outside one
+  std::vector<bool> brackets_;      // for each open one: whether it has become the list of IN
+  std::set<std::size_t> seen_;      // parameters
+  std::set<std::size_t> texts_;     // those that were first compared with a literal
+  std::size_t constants_end_ = 0;   // in the text
+  std::set<std::size_t> needless_;  // the positions of parentheses that are left out
   Translation out_;
 };
 

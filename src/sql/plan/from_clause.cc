@@ -10,6 +10,7 @@
 #include "sql/plan/json_spellings.h"
 #include "sql/plan/ksql_rules.h"
 #include "sql/plan/subquery_order.h"
+#include "sql/syntax/rows.h"
 #include "sql/syntax/set_operations.h"
 #include "sql/types/database_type.h"
 
@@ -39,6 +40,8 @@ bool closes_windows(const Query& query) {
 
 SqlResult<void> rename_columns(std::span<ResultColumn> columns, const Relation& relation) {
   const std::vector<std::string>& names = relation.column_names;
+  if (relation.alias == row_subquery_alias && names.size() != columns.size())
+    return invalid(fmt::format("The subquery of IN must select {} columns.", names.size()), relation.position);
   if (names.size() > columns.size())
     return invalid(
         fmt::format("The subquery has {} columns, but {} column names are specified.", columns.size(), names.size()),
@@ -100,20 +103,25 @@ SqlResult<void> FromClause::merge_columns(std::size_t index) {
     return invalid(fmt::format("USING takes at most {} columns.", max_key_terms), at);
   Exprs terms;
   for (const std::string& name : std::exchange(join.using_columns, {})) {
-    const auto has_column = [&](const Input& input) { return std::ranges::count(input.star, name) > 0; };
+    const auto column_of = [&](const Input& input) {
+      return respell(make_column(input.alias, name, at), names_, context_);
+    };
+    const auto has_column = [&](const Input& input) {
+      return std::ranges::count(input.star, column_of(input)->text) > 0;
+    };
     const auto earlier = std::ranges::find(merged_, name, &Merged::name);
     const std::span<const Input> before = std::span(inputs_).first(index);
     const auto owners = std::ranges::count_if(before, has_column);
     if (!has_column(inputs_[index]) || owners != (earlier == merged_.end() ? 1 : std::ssize(earlier->columns)))
       return invalid(ErrorCause::unknown_column,
                      fmt::format("Each side of the join must have exactly one column {}.", quote_identifier(name)), at);
-    Merged merged{name, make_column(std::ranges::find_if(before, has_column)->alias, name, at)};
+    Merged merged{name, column_of(*std::ranges::find_if(before, has_column))};
     merged.columns = {merged.value};
     if (earlier != merged_.end()) {
       merged = *earlier;
       merged_.erase(earlier);
     }
-    const ExprPtr right = merged.columns.emplace_back(make_column(inputs_[index].alias, name, at));
+    const ExprPtr right = merged.columns.emplace_back(column_of(inputs_[index]));
     terms.push_back(make_operator(ExprKind::comparison, {merged.value, right}, "="));
     const auto type_of = [&](const ExprPtr& column) {
       const RelationPtr& relation = std::ranges::find(inputs_, column->qualifier, &Input::alias)->relation;
@@ -138,6 +146,11 @@ bool FromClause::is_merged(const Expr& column) const {
   return std::ranges::any_of(merged_, [&](const Merged& it) { return contains_expr(it.columns, column); });
 }
 
+std::string FromClause::spelling(const Expr& column) const {
+  const auto input = std::ranges::find(inputs_, column.qualifier, &Input::alias);
+  return input == inputs_.end() ? column.text : input->spelling(column.text);
+}
+
 UpperBounds FromClause::upper_bounds(const std::string& alias) const {
   Exprs terms = and_terms(query_.where);
   for (std::size_t i = 0; i < query_.joins.size(); ++i) {
@@ -154,6 +167,7 @@ SqlResult<FromClause::Input> FromClause::read_source(const Relation& relation) c
   HW_ASSIGN(const SourcePtr source, context_.catalog.require_source(relation.name, relation.position));
   const auto node = std::make_shared<RelationNode>(*read_relation({relation.alias, source}));
   Input input{relation.alias, node};
+  if (is_postgres_pull(context_) || context_.has_postgres_columns()) input.spelled = source;
   names_.add_absent(relation.alias, source);
   // For ksqlDB's operators and for a pull query, the bounds of a source's window are ordinary columns.
   if (node->window && (context_.rules.keeps_record_keys || is_pull())) {
@@ -416,7 +430,7 @@ SqlResult<void> FromClause::join_input(std::size_t index, const Exprs& moved) {
   Join join = query_.joins[index - 1];
   const Input& input = inputs_[index];
   Exprs terms = and_terms(join.condition);
-  terms.insert(terms.end(), input.correlation.begin(), input.correlation.end());
+  for (const ExprPtr& term : input.correlation) terms.push_back(respell(term, names_, context_));
   for (ExprPtr* expr : {&join.right.as_of, &join.right.unnest}) {
     HW_ASSIGN(*expr, resolve_scalar(*expr, expr == &join.right.unnest ? "UNNEST" : "FOR SYSTEM_TIME AS OF"));
   }

@@ -23,6 +23,9 @@ class FromClause {
     std::vector<std::string> star;
     Exprs correlation;                              // equalities with earlier inputs, unresolved
     std::optional<RelationNode::Apply> apply = {};  // of a LATERAL subquery that runs for each row before it
+    SourcePtr spelled = {};                         // the source, if the result has its spelling of names
+
+    std::string spelling(const std::string& column) const { return spelled ? spelled->spelling(column) : column; }
   };
 
   // The one column that USING makes of those with its name.
@@ -47,6 +50,8 @@ class FromClause {
   // In the order of a star.
   std::span<const Merged> merged() const { return merged_; }
   bool is_merged(const Expr& column) const;
+  // The name of a resolved column in the result.
+  std::string spelling(const Expr& column) const;
   // The column that a join has added for its key, or null.
   const ExprPtr& synthetic_key() const { return synthetic_key_; }
 

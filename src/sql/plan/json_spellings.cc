@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "sql/syntax/json_rows.h"
+#include "sql/syntax/rows.h"
 
 namespace highwater::sql {
 namespace {
@@ -30,10 +31,12 @@ ExprPtr as_array_aggregate(const ExprPtr& written) {
 
 // A row that an outer join has added is NULL as a whole.
 ExprPtr row_value(const FromClause::Input& input, bool may_be_missing) {
-  Expr row{.kind = ExprKind::make_struct, .names = input.star};
+  Expr row{.kind = ExprKind::make_struct};
   Exprs tests;
-  for (const std::string& name : input.star)
+  for (const std::string& name : input.star) {
+    row.names.push_back(input.spelling(name));
     tests.push_back(make_operator(ExprKind::is_null, {row.args.emplace_back(make_column(input.alias, name))}));
+  }
   if (!may_be_missing || tests.empty()) return make_expr(std::move(row));
   return make_operator(ExprKind::searched_case, {conjunction(tests), make_expr({}), make_expr(std::move(row))});
 }
@@ -54,7 +57,9 @@ struct RowUses {
 RowUses find_row_uses(const Query& query) {
   RowUses uses;
   const auto add = [](std::set<std::string>& names, const ExprPtr& expr) {
-    if (expr->kind == ExprKind::column && expr->qualifier.empty()) names.insert(expr->text);
+    if (expr->kind != ExprKind::column) return;
+    if (expr->qualifier.empty()) names.insert(expr->text);
+    if (expr->text == whole_row) names.insert(expr->qualifier);
   };
   find_all(own_expressions(query), [&](const Expr& expr) {
     const bool is_call = expr.kind == ExprKind::call || expr.kind == ExprKind::aggregate_call;
@@ -62,6 +67,7 @@ RowUses find_row_uses(const Query& query) {
       add(uses.in_json, arg->text == "ARRAY_AGG" && !arg->args.empty() ? arg->args[0] : arg);
     if (expr.kind == ExprKind::is_distinct && expr.args[1]->kind == ExprKind::null_literal)
       add(uses.tested, expr.args[0]);
+    if (expr.kind == ExprKind::call && expr.text == "COUNT" && expr.args.size() == 1) add(uses.tested, expr.args[0]);
     if (expr.kind == ExprKind::is_null) add(uses.by_field, expr.args[0]);
     return false;
   });
@@ -86,13 +92,15 @@ void add_row_names(Query& query, std::span<const FromClause::Input> inputs, Name
     const FromClause::Input& input = inputs[i];
     const Relation& relation = i == 0 ? query.from : query.joins[i - 1].right;
     const ExprPtr& array = relation.unnest;
-    // A missing row is told by its NULLs, and only a source's row has a key that rules them out.
-    const bool is_used =
-        uses.in_json.contains(input.alias) || (relation.is_source() && uses.tested.contains(input.alias));
     const auto may_lack_it = [&](const Join& join) {
       const auto right = static_cast<std::size_t>(&join - query.joins.data()) + 1;
       return join.kind != JoinKind::inner && right >= i && join.kind != (right == i ? JoinKind::right : JoinKind::left);
     };
+    const bool may_be_missing = std::ranges::any_of(query.joins, may_lack_it);
+    // A missing row is told by its NULLs, and only a source's row has a key that rules them out.
+    const bool is_used = uses.in_json.contains(input.alias) ||
+                         ((relation.is_source() || (!array && !may_be_missing)) && uses.tested.contains(input.alias));
+    if (is_used && !array) names.add_outer(*make_column(input.alias, whole_row), row_value(input, may_be_missing));
     if (names.count(input.alias) > 0) continue;
     if (array && lists_json_elements(*array) && input.star.size() == 1) {
       names.add_outer(*make_column("", input.alias), make_column(input.alias, input.star[0]));
@@ -102,7 +110,7 @@ void add_row_names(Query& query, std::span<const FromClause::Input> inputs, Name
           item.alias = input.alias;
     } else if (is_used && !uses.by_field.contains(input.alias) &&
                (!uses.in_json.contains(input.alias) || names.check_star(input.alias, {}))) {
-      names.add_outer(*make_column("", input.alias), row_value(input, std::ranges::any_of(query.joins, may_lack_it)));
+      names.add_outer(*make_column("", input.alias), row_value(input, may_be_missing));
     }
   }
 }

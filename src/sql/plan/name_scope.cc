@@ -29,6 +29,19 @@ std::size_t NameScope::count(const std::string& name) const {
   return found == owners_.end() ? 0 : found->second.size();
 }
 
+bool NameScope::has(const std::string& qualifier, const std::string& name) const {
+  const auto found = owners_.find(name);
+  const auto alias = aliases_.find(qualifier);
+  return found != owners_.end() &&
+         (qualifier.empty() || (alias != aliases_.end() && found->second.contains(alias->second)));
+}
+
+std::string NameScope::name_in_any_case(const std::string& qualifier, const std::string& name) const {
+  for (const auto& [own, owners] : owners_)
+    if (own.size() == name.size() && upper_case(own) == upper_case(name) && has(qualifier, own)) return own;
+  return {};
+}
+
 bool NameScope::covers(const Expr& column) const {
   return (column.qualifier.empty() ? owners_.contains(column.text) : aliases_.contains(column.qualifier)) ||
          outer_.contains(to_sql(column));

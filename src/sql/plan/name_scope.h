@@ -38,6 +38,10 @@ class NameScope {
   void add_outer(const Expr& written, const ExprPtr& value) { outer_[to_sql(written)] = value; }
   // Whether the column belongs to this query, even if it is ambiguous or its source lacks it.
   bool covers(const Expr& column) const;
+  // Whether the source with that alias has the column; without an alias, whether any has it.
+  bool has(const std::string& qualifier, const std::string& name) const;
+  // The same without regard to case. Returns the column's own name, or nothing.
+  std::string name_in_any_case(const std::string& qualifier, const std::string& name) const;
   // The number of sources that have such a column.
   std::size_t count(const std::string& name) const;
 

@@ -9,8 +9,11 @@
 namespace highwater::sql {
 namespace {
 
+constexpr std::size_t max_total_joins = 128;
+
+// A SELECT with too many joins of its own exceeds the total.
 std::size_t count_joins(const Query& query) {
-  std::size_t count = query.joins.size();
+  std::size_t count = query.joins.size() > max_joins ? max_total_joins + 1 : query.joins.size();
   for (const Query* input : inputs_of(query)) count += count_joins(*input);
   return count;
 }
@@ -25,8 +28,10 @@ void list_inputs(const RelationNode& node, Analysis& analysis) {
 }
 
 SqlResult<BoundQuery> bind_in(const Query& query, const RelationContext& context) {
-  if (count_joins(query) > max_joins)
-    return invalid(fmt::format("A query may have at most {} joins.", max_joins), query.from.position);
+  if (count_joins(query) > max_total_joins)
+    return invalid(
+        fmt::format("A query may have at most {} joins in one SELECT, and {} in all.", max_joins, max_total_joins),
+        query.from.position);
   HW_ASSIGN(BoundQuery bound, resolve_select(query, context));
   list_inputs(*bound.input, bound.analysis);
   for (const ResultColumn& column : bound.analysis.columns) bound.selected.push_back(column.name);

@@ -8,6 +8,7 @@
 #include "common/foundation/base/whole_number.h"
 #include "sql/plan/ksql_rules.h"
 #include "sql/plan/select_list.h"
+#include "sql/syntax/rows.h"
 
 namespace highwater::sql {
 namespace {
@@ -144,7 +145,12 @@ class SelectResolver {
       return number >= 1 && number <= columns_.size() ? columns_[number - 1].expr : nullptr;
     }
     if (expr.kind != ExprKind::column || !expr.qualifier.empty()) return nullptr;
-    const auto named = std::ranges::find(columns_, expr.text, &ResultColumn::name);
+    auto named = std::ranges::find(columns_, expr.text, &ResultColumn::name);
+    if (named == columns_.end())
+      named = std::ranges::find_if(columns_, [&](const ResultColumn& column) {
+        return column.expr->kind == ExprKind::column && column.expr->text == expr.text &&
+               column.name == from_.spelling(*column.expr);
+      });
     return named == columns_.end() ? nullptr : named->expr;
   }
 
@@ -241,8 +247,13 @@ class SelectResolver {
       if (node->kind != ExprKind::aggregate_call || node->text != "COUNT") return nullptr;
       AggregateCall parts = split_aggregate(node);
       if (!parts.is_distinct || parts.call->args.size() != 1) return nullptr;
-      const ExprPtr key = equality_key(parts.call->args[0], *result_, context_);
-      if (key == parts.call->args[0]) return nullptr;
+      const ExprPtr& counted = parts.call->args[0];
+      const bool is_row =
+          counted->kind == ExprKind::make_struct && std::ranges::count(counted->names, row_field_name(0)) > 0;
+      const ExprPtr key = rewrite(counted, [&](const ExprPtr& part) {
+        return is_row && part == counted ? nullptr : equality_key(part, *result_, context_);
+      });
+      if (key == counted) return nullptr;
       parts.call = make_call("COUNT", {key}, node->position);
       return make_aggregate(parts);
     });

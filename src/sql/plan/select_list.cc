@@ -33,7 +33,7 @@ class SelectList {
   SqlResult<std::vector<ResultColumn>> resolve() {
     for (const SelectItem& item : query_.select) HW_TRY(add_item(item));
     for (std::size_t i = 0; outer_ != nullptr && i < outer_->correlated.size(); ++i) {
-      HW_ASSIGN(const ExprPtr expr, from_.resolve_scalar(outer_->correlated[i], "WHERE"));
+      HW_ASSIGN(const ExprPtr expr, from_.resolve_scalar(respell(outer_->correlated[i], names_, context_), "WHERE"));
       HW_TRY(add_column(correlated_name(i), expr, expr->position));
     }
     return columns_;
@@ -56,12 +56,12 @@ class SelectList {
   bool is_free(const std::string& name) const { return names_.count(name) == 0 && !taken_.contains(name); }
 
   std::string name_of(const Expr& expr, bool is_from_star = false) {
-    if (expr.kind == ExprKind::column && is_postgres_pull(context_)) return expr.text;
+    if (expr.kind == ExprKind::column && is_postgres_pull(context_)) return from_.spelling(expr);
     if (expr.kind == ExprKind::column) {
       const bool is_plain = context_.use == QueryUse::pull || context_.rules.is_view
-                                ? !taken_.contains(expr.text)
+                                ? !taken_.contains(from_.spelling(expr))
                                 : !is_from_star && names_.count(expr.text) == 1;
-      return is_plain ? expr.text : prefixed(expr);
+      return is_plain ? from_.spelling(expr) : prefixed(expr);
     }
     if (expr.kind == ExprKind::field) return is_free(expr.text) ? expr.text : generated_name(expr.text, 1);
     return generated_name("KSQL_COL", 0);

@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "common/foundation/base/text.h"
 #include "sql/functions/system_functions.h"
 #include "sql/plan/json_spellings.h"
 #include "sql/plan/standard_relations.h"
@@ -41,8 +42,23 @@ bool has_pattern_after_text(const Expr& expr, const RelationContext& context) {
          expr.args.size() >= 2 && !columns_in({expr.args[0]}).empty() && expr.args[1]->kind == ExprKind::string_literal;
 }
 
+// Null if the query's own sources have no such column. PostgreSQL folds unquoted names to lower case, so there x and
+// "x" are the same. An inferred column is in upper case, but a view or a subquery spells it as its database does.
+ExprPtr in_stored_case(const Expr& column, const NameScope& names, const RelationContext& context) {
+  std::vector<std::string> cases{column.text};
+  const std::string upper = upper_case(column.text), lower = lower_case(column.text);
+  if (context.rules.expressions.is_postgres) cases.push_back(upper);
+  if (!context.rules.keeps_record_keys) cases.push_back(lower == column.text ? upper : lower);
+  if (context.rules.expressions.is_postgres && column.text == upper &&
+      (context.use != QueryUse::persistent || context.has_postgres_columns()))
+    cases.push_back(names.name_in_any_case(column.qualifier, upper));
+  for (const std::string& name : cases)
+    if (names.has(column.qualifier, name)) return make_column(column.qualifier, name, column.position);
+  return nullptr;
+}
+
 ExprPtr respelled_column(const ExprPtr& column, const NameScope& names, const RelationContext& context) {
-  if (names.count(column->text) > 0) return column;
+  if (column->qualifier.empty() ? names.covers(*column) : names.has(column->qualifier, column->text)) return column;
   // The catalog of such a query has only its sources, also those of enclosing queries.
   const auto has_column = [&](const auto& source) { return source.second->find(column->text) != nullptr; };
   if (context.catalog.system != nullptr && is_session_keyword(*column) &&
@@ -51,15 +67,8 @@ ExprPtr respelled_column(const ExprPtr& column, const NameScope& names, const Re
   if (column->qualifier.empty() && column->text == "CURRENT_TIMESTAMP") return make_call("NOW", {}, column->position);
   if (column->qualifier.empty() && column->text == "CURRENT_DATE" && names.count("current_date") == 0)
     return cast_to(make_call("NOW", {}, column->position), TypeKind::date).value_or(column);
-  if (const std::string upper = upper_case(column->text);
-      context.rules.expressions.is_postgres && names.count(upper) > 0)
-    return make_column(column->qualifier, upper, column->position);
-  if (context.rules.keeps_record_keys) return column;
-  // PostgreSQL folds unquoted names to lower case, so there x and "x" are the same.
-  std::string lower = column->text;
-  for (char& c : lower) c = c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
-  const std::string other = lower == column->text ? upper_case(lower) : lower;
-  return names.count(other) > 0 ? make_column(column->qualifier, other, column->position) : column;
+  const ExprPtr stored = in_stored_case(*column, names, context);
+  return stored ? stored : column;
 }
 
 // Equal expressions are computed once, but `a || b` is not CONCAT(a, b), and a day is not always 24 hours. The result
@@ -275,7 +284,13 @@ void respell(Query& query, const NameScope& names, const RelationContext& contex
   replace(query.where);
   replace(query.having);
   std::ranges::for_each(query.partition_by, replace);
-  std::ranges::for_each(query.group_by, replace_unless_alias);
+  for (ExprPtr& key : query.group_by) {
+    // Here, a column of the input wins.
+    const bool may_be_input = key->kind == ExprKind::column && !names.covers(*key) &&
+                              (is_postgres_pull(context) || context.has_postgres_columns());
+    if (const ExprPtr stored = may_be_input ? in_stored_case(*key, names, context) : nullptr) key = stored;
+    replace_unless_alias(key);
+  }
   std::ranges::for_each(query.distinct_on, replace_unless_alias);
   for (SortItem& item : query.order_by) replace_unless_alias(item.expr);
 }

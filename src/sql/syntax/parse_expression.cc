@@ -5,6 +5,7 @@
 
 #include "common/foundation/base/whole_number.h"
 #include "sql/syntax/grammar.h"
+#include "sql/syntax/rows.h"
 
 namespace highwater::sql {
 namespace {
@@ -182,7 +183,7 @@ class ExpressionParser {
     if (in_.peek().is("ILIKE") && is_before_operand()) return like_in_any_case(left, at);
     // Without a parenthesis, it belongs to POSITION(a IN b).
     if ((query_.nesting == position_nesting_ && !in_.peek(1).is("(")) || !in_.accept("IN", "(")) return nullptr;
-    if (at_select() && query_.read_subquery)
+    if (at_rows())
       return finish({.kind = ExprKind::in_query, .args = {left}, .position = at, .query = query_.read_subquery()});
     std::vector<ExprPtr> args = separated(&ExpressionParser::expression, ",");
     in_.expect(")");
@@ -191,6 +192,11 @@ class ExpressionParser {
   }
 
   bool at_select(std::size_t ahead = 0) const { return in_.peek(ahead).is("SELECT") || in_.peek(ahead).is("WITH"); }
+
+  // After the parenthesis of IN.
+  bool at_rows() const {
+    return query_.read_subquery && (at_select() || (in_.peek().is("VALUES") && in_.peek(1).is("(")));
+  }
 
   // After a word that could also be an alias.
   bool is_before_operand() const {
@@ -453,22 +459,54 @@ class ExpressionParser {
     return inner;
   }
 
-  // The rest of `(a, b) < (c, d)`, or of OVERLAPS.
+  // After the opening parenthesis.
+  std::vector<ExprPtr> row_values() {
+    std::vector<ExprPtr> values = separated(&ExpressionParser::expression, ",");
+    in_.expect(")");
+    return values;
+  }
+
+  // The rest of `(a, b) < (c, d)`, of IN or OVERLAPS after a row, or of the row in COUNT(DISTINCT (a, b)).
   ExprPtr row_test(const ExprPtr& first, Position at) {
     in_.take();
-    std::vector<ExprPtr> left = separated(&ExpressionParser::expression, ",");
+    std::vector<ExprPtr> left = row_values();
     left.insert(left.begin(), first);
-    if (left.size() == 2 && in_.peek(1).is("OVERLAPS")) return overlaps(std::move(left), at);
-    for (const std::string_view op : {"=", "<>", "!=", "<", "<=", ">", ">="}) {
-      if (!in_.peek(1).is(op) || !in_.peek(2).is("(") || at_select(3)) continue;
-      for (const std::string_view token : {std::string_view(")"), op, std::string_view("(")}) in_.expect(token);
-      const std::vector<ExprPtr> right = separated(&ExpressionParser::expression, ",");
-      in_.expect(")");
-      return row_comparison(left, op == "!=" ? "<>" : op, right, at);
+    if (left.size() == 2 && in_.peek().is("OVERLAPS")) return overlaps(std::move(left), at);
+    for (const std::string_view op : {"=", "<>", "!=", "<", "<=", ">", ">="})
+      if (in_.peek(1).is("(") && !at_select(2) && in_.accept(op, "("))
+        return row_comparison(left, op == "!=" ? "<>" : op, row_values(), at);
+    if (in_.accept("IN")) return row_membership(left, at);
+    if (in_.accept("NOT", "IN")) return node(ExprKind::logical_not, at, {}, {row_membership(left, at)});
+    if (query_.nesting == counted_nesting_ && in_.peek().is(")")) {
+      Expr row{.kind = ExprKind::make_struct, .args = left, .position = at};
+      while (row.names.size() < left.size()) row.names.push_back(row_field_name(row.names.size()));
+      return finish(std::move(row));
     }
     in_.unsupported(
-        "A row constructor, such as (a, b), can only be compared with another. Name the columns one by one.", at);
+        "A row constructor, such as (a, b), can only be compared with another, or precede IN. Name the columns one by "
+        "one.",
+        at);
     return first;
+  }
+
+  // Each alternative copies the row, so that must be small.
+  ExprPtr row_membership(const std::vector<ExprPtr>& row, Position at) {
+    constexpr std::size_t max_terms = 64;
+    std::size_t terms = 0;
+    if (!find_all(row, [&](const Expr& it) { return ++terms > max_terms || it.query != nullptr; }).empty())
+      in_.unsupported("The row before IN may have at most 64 terms, and no subquery.", at);
+    in_.expect("(");
+    if (at_rows()) {
+      const ExprPtr rows = subquery({.position = at});
+      return in_.error() ? rows : make_row_membership(row, rows->query, at);
+    }
+    std::vector<ExprPtr> tests;
+    do {
+      in_.expect("(");
+      tests.push_back(row_comparison(row, "=", row_values(), at));
+    } while (in_.accept(","));
+    in_.expect(")");
+    return balanced(ExprKind::logical_or, tests);
   }
 
   // The first pair that is not equal decides. An order copies its operands, so they must be shallow.
@@ -494,7 +532,7 @@ class ExpressionParser {
 
   // After the first two times of `(start, end) OVERLAPS (start, end)`. The array gives the four times one type.
   ExprPtr overlaps(std::vector<ExprPtr> times, Position at) {
-    for (const char* token : {")", "OVERLAPS", "("}) in_.expect(token);
+    for (const char* token : {"OVERLAPS", "("}) in_.expect(token);
     for (const char* after : {",", ")"}) {
       times.push_back(expression());
       in_.expect(after);
@@ -663,6 +701,8 @@ class ExpressionParser {
     if (name == "TRIM" && at_trim_side()) return trim_side(at);
     const std::uint32_t outer_position = std::exchange(position_nesting_, name == "POSITION" ? query_.nesting + 1 : 0);
     const bool is_distinct = in_.peek().is("DISTINCT") && in_.accept("DISTINCT");
+    const std::uint32_t outer_count =
+        std::exchange(counted_nesting_, name == "COUNT" && is_distinct ? query_.nesting + 1 : 0);
     std::vector<ExprPtr> args;
     for (bool more = !in_.accept("*") && !in_.peek().is(")"); more; more = in_.accept(",")) {
       if (name == "MAKE_INTERVAL" && named_interval_field(args)) continue;
@@ -676,11 +716,16 @@ class ExpressionParser {
                                .position = word}));
       } else if (unit != nullptr && takes_interval_unit(name)) {
         args.push_back(node(ExprKind::interval_unit, in_.take().position, unit->name));
+      } else if (in_.peek(1).is(".") && in_.peek(2).is("*") && (name == "COUNT" || name.contains("JSON"))) {
+        const Position word = in_.position();
+        args.push_back(make_column(in_.identifier(), whole_row, word));
+        in_.accept(".", "*");
       } else {
         args.push_back(at_lambda() ? lambda() : expression());
       }
     }
     position_nesting_ = outer_position;
+    counted_nesting_ = outer_count;
     const std::string_view keyword = name == "SUBSTRING" ? "SUBSTRING" : name == "POSITION" ? "POSITION" : "";
     if (args.size() == 1) name = keyword_arguments(name, args);
     end_arguments(name, is_distinct, args);
@@ -750,6 +795,7 @@ class ExpressionParser {
   EnclosingQuery& query_;
   std::vector<std::string> lambda_variables_;
   std::uint32_t position_nesting_ = 0;  // of the first argument of POSITION, while that is read
+  std::uint32_t counted_nesting_ = 0;   // the same for COUNT(DISTINCT ...)
 };
 
 }  // namespace

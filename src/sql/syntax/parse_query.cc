@@ -6,6 +6,7 @@
 
 #include "sql/syntax/grammar.h"
 #include "sql/syntax/json_rows.h"
+#include "sql/syntax/rows.h"
 #include "sql/syntax/set_operations.h"
 
 namespace highwater::sql {
@@ -17,6 +18,9 @@ constexpr std::int64_t max_duration_ms = std::int64_t{1} << 56;
 // Each use copies the window's expressions.
 constexpr std::size_t max_window_uses = 100;
 constexpr std::size_t max_tested_nesting = 4;
+// A subquery that WITH names counts at each use.
+constexpr std::size_t max_subqueries = 128;
+constexpr std::size_t max_subquery_nesting = 32;
 constexpr std::size_t max_unnested_arrays = 100;
 
 bool at_offset(const TokenCursor& in) {
@@ -187,6 +191,9 @@ class QueryParser {
     const bool is_view = place == QueryPlace::view;
     const Position at = in_.position();
     Query result = query(true);
+    // The tree has more subqueries than the text if a row precedes IN.
+    if (!in_.error()) count_subqueries(std::max(expanded_subqueries(result), subqueries_) - subqueries_, at);
+    if (!in_.error()) check_nesting(subquery_nesting(result), at);
     if (in_.error() || (place == QueryPlace::select && result.emit == Emit::none)) return result;
     if (recursion_) in_.unsupported("Only a pull query can have WITH RECURSIVE.", *recursion_);
     if (constant_rows_ && !is_view)
@@ -391,11 +398,19 @@ class QueryParser {
       in_.unsupported("A query may have at most " + std::to_string(max_subqueries) + " subqueries.", at);
   }
 
+  void check_nesting(std::size_t nesting, Position at) {
+    if (nesting > max_subquery_nesting)
+      in_.unsupported("Subqueries may be nested at most " + std::to_string(max_subquery_nesting) + " deep.", at);
+  }
+
   // After the opening parenthesis.
   std::shared_ptr<const Query> subquery() {
     count_subqueries(1, in_.position());
+    check_nesting(nesting_ + 1, in_.position());
     if (in_.error()) return std::make_shared<Query>();
+    ++nesting_;
     auto result = std::make_shared<Query>(query(false));
+    --nesting_;
     in_.expect(")");
     return result;
   }
@@ -444,6 +459,12 @@ class QueryParser {
     std::size_t count = 0;
     for (const Query* input : inputs_of(query)) count += 1 + expanded_subqueries(*input);
     return count;
+  }
+
+  static std::size_t subquery_nesting(const Query& query) {
+    std::size_t deepest = 0;
+    for (const Query* input : inputs_of(query)) deepest = std::max(deepest, 1 + subquery_nesting(*input));
+    return deepest;
   }
 
   bool accept_function(std::string_view name) {
@@ -653,7 +674,7 @@ class QueryParser {
     } else {
       if (in_.accept("WITHIN")) join.within = read_join_window(in_);
       in_.expect("ON");
-      join.condition = expression();
+      join.condition = as_condition(expression());
       has_cross_as_alias_ = false;
     }
     query.joins.push_back(std::move(join));
@@ -677,10 +698,10 @@ class QueryParser {
 
   void read_clauses(Query& query, Windows& windows) {
     if (!in_.peek(2).is("AS") && in_.accept("WINDOW")) query.window = read_window(in_);
-    if (in_.accept("WHERE")) query.where = expression();
+    if (in_.accept("WHERE")) query.where = as_condition(expression());
     if (in_.accept("GROUP", "BY")) query.group_by = read_key_expressions();
     if (in_.accept("PARTITION", "BY")) query.partition_by = read_key_expressions();
-    if (in_.accept("HAVING")) query.having = expression();
+    if (in_.accept("HAVING")) query.having = as_condition(expression());
     for (bool more = in_.peek(2).is("AS") && in_.accept("WINDOW"); more; more = in_.accept(",")) {
       const Position at = in_.position();
       const std::string name = in_.identifier();
@@ -708,6 +729,7 @@ class QueryParser {
   EnclosingQuery enclosing_;
   std::vector<Named> names_;  // the innermost last
   std::size_t subqueries_ = 0;
+  std::size_t nesting_ = 0;
   std::size_t window_uses_ = 0;
   std::size_t tested_nesting_ = 0;
   bool has_cross_as_alias_ = false;                                     // the last relation

@@ -17,7 +17,6 @@ namespace highwater::sql {
 inline constexpr std::size_t max_statement_bytes = std::size_t{1} << 20;
 inline constexpr std::uint32_t max_nesting = 100;           // parentheses, calls and types
 inline constexpr std::uint32_t max_expression_depth = 400;  // of the tree: `a + b + c` has three levels
-inline constexpr std::size_t max_subqueries = 32;           // one that WITH names counts at each use
 
 // Names are compared without regard to case.
 using Variables = std::map<std::string, std::string>;

@@ -50,7 +50,7 @@ TEST_CASE("a formatted query with subqueries parses to the same text") {
   const Query query = *parse_statement({text}).value().query;
   CHECK(to_sql(query) == text);
   CHECK(named_sources(query).size() == 2);
-  CHECK(outcome(repeated("SELECT * FROM (", 50'000)).contains("at most 32 subqueries"));
+  CHECK(outcome(repeated("SELECT * FROM (", 50'000)).contains("nested at most 32"));
 }
 
 std::string reformatted(std::string_view text) {
@@ -99,9 +99,10 @@ TEST_CASE("the sources of a query include those of unions and of IN") {
   const auto statement = parse_statement(
       {"SELECT 1 FROM a, UNNEST(x) WHERE (k IN (SELECT k FROM b)) IN (SELECT k FROM c) UNION ALL SELECT 1 FROM d"});
   CHECK(named_sources(*statement.value().query).size() == 4);
-  CHECK(outcome("SELECT 1 FROM a" + repeated(" UNION ALL SELECT 1 FROM a", 40)).contains("at most 32 subqueries"));
+  CHECK(outcome("SELECT 1 FROM a" + repeated(" UNION ALL SELECT 1 FROM a", 130)).contains("at most 128 subqueries"));
+  CHECK(outcome("SELECT 1 FROM a" + repeated(" UNION SELECT 1 FROM a", 40)).contains("nested at most 32"));
   CHECK(outcome(repeated("SELECT 1 FROM a WHERE k IN (", 5000)).contains("nested at most 4"));
-  CHECK(outcome(repeated("(", 5000) + "SELECT 1").contains("at most 32 subqueries"));
+  CHECK(outcome(repeated("(", 5000) + "SELECT 1").contains("nested at most 32"));
 }
 
 TEST_CASE("every kind of statement parses") {

@@ -120,6 +120,15 @@ class Captured(AnswersTest):
             CREATE MATERIALIZED VIEW again AS SELECT "authorId", "Total pieces" + 1 AS more FROM authors""")
         self.await_answer('SELECT "authorId", "Total pieces" FROM authors', ["7", "2"])
         self.await_answer('SELECT more FROM again WHERE "authorId" = 7', ["3"])
+        self.read("CREATE MATERIALIZED VIEW copied AS SELECT * FROM posts")
+        self.read("CREATE SOURCE TABLE stored WITH (kafka_topic='blog.public.posts', format='AVRO', envelope='DEBEZIUM')")
+        for name in "copied", "stored":
+            self.await_answer(f"SELECT row_to_json(t) FROM {name} t WHERE id = 1 AND authorid = 7", ['{"id":1,"authorId":7}'])
+        self.await_answer('SELECT "authorId", count(*) FROM authors a JOIN stored s USING ("authorId") WHERE s."authorId" = a."authorId" GROUP BY 1', ["7", "2"])
+        self.await_answer("""SELECT s.* FROM stored s JOIN stored USING (id) ORDER BY "authorId", id LIMIT 1""", ["1", "7"])
+        self.await_answer('SELECT 0 AS "authorId" FROM (SELECT * FROM stored) s, LATERAL (SELECT 1 FROM stored WHERE "authorId" = s."authorId") x '
+                          'GROUP BY s."authorId"', ["0"])
+        self.await_answer("SELECT column_name FROM information_schema.columns WHERE table_name = 'stored' AND ordinal_position = 2", ["authorId"])
         sink = database.sink() | {"topics": "AUTHORS", "auto.create": "true", "pk.mode": "record_key"} | avro_converters(registry.url)
         self.assertEqual(worker.put("/connectors/authors/config", sink).status, 201)
         eventually("the copy", lambda: database.run('SELECT * FROM "AUTHORS"', check=False) == "7|2")

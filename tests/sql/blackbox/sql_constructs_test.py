@@ -61,6 +61,9 @@ VIEWS = [
     "SELECT author AS a, 1 AS b FROM p INTERSECT ALL SELECT id % 3, 1 FROM p",
     "SELECT id AS a, count(*) FILTER (WHERE weight > 0) OVER (PARTITION BY author) AS b, "
     "sum(score) OVER (ORDER BY id ROWS BETWEEN 1 FOLLOWING AND UNBOUNDED FOLLOWING) AS c FROM p",
+    "SELECT id AS a, (id % 3, team) IN (SELECT author, 'a' FROM p WHERE id < 6) AS b FROM u WHERE (id, 1.25) NOT IN (SELECT author, score FROM p)",
+    "SELECT count(DISTINCT (author, score * weight)) AS a, count(u.*) AS b FROM p LEFT JOIN u ON u.id = author "
+    "WHERE (p.id % 3, weight) IN (SELECT id, id FROM u) OR (author, p.id) IN ((2, 6), (NULL, 4))",
     *(rows + query for rows in SPELLED for query in EQUATING)]
 PULLS = [
     "SELECT u.id, x.* FROM u LEFT JOIN LATERAL (SELECT count(*), sum(score) FROM (SELECT * FROM p WHERE author = u.id ORDER BY id LIMIT 2) p) x ON true ORDER BY 1",
@@ -93,6 +96,12 @@ PULLS = [
     "SELECT jsonb_array_elements_text(to_jsonb(tags)) AS t FROM u WHERE id = 1",
     "SELECT regexp_matches('a1 b2', '(.)([0-9])', 'g'), '[5, 6]'::jsonb -> 0::int, INTERVAL '1.5' DAY",
     "SELECT id, (team, id) > ('a', 1), (id, team) <= (3, 'a'), (id, team, 1) = (3, 'a', 1), (team, id) <> ('a', 3) FROM u ORDER BY 1",
+    *(f"SELECT id, (id, team) {test} FROM u ORDER BY 1" for test in (
+        "IN ((1, 'a'), (3, 'a'), (NULL, 'b'))", "NOT IN (VALUES (1, 'a'), (3, 'a'), (NULL, 'b'))", "IN (SELECT author, 'a' FROM p WHERE id = u.id * 2)")),
+    "SELECT id FROM u WHERE id NOT IN ((SELECT author FROM p WHERE id < 0)) AND id IN ((SELECT author FROM p)) AND id IN (VALUES (1), (3))",
+    "SELECT count(x), json_agg(id.* ORDER BY id.id) FROM (SELECT NULL::int AS n) x, (SELECT id, team FROM u) id",
+    SPELLED[0] + "SELECT count(DISTINCT (x, 1)) FROM s",
+    "WITH j AS (SELECT u.id FROM u JOIN p USING (id)) SELECT " + " + ".join(["(SELECT count(*) FROM j)"] * 40),
     "SELECT 1 EXCEPT SELECT 2",
     "SELECT id FROM p EXCEPT SELECT id FROM u INTERSECT SELECT 2 UNION ALL SELECT 3 EXCEPT ALL (SELECT id FROM p ORDER BY id DESC LIMIT 2) ORDER BY 1",
     "SELECT id FROM u WHERE id IN (SELECT author FROM p WHERE p.id > u.id EXCEPT VALUES (2)) ORDER BY id",
@@ -137,7 +146,7 @@ REFUSED = {
     "named window": ["SELECT sum(id) OVER (w ORDER BY id) FROM u WINDOW w AS (PARTITION BY team)"],
     "FILTER": ["SELECT array_agg(id) FILTER (WHERE id > 1) OVER () FROM u"],
     "NTH_VALUE": ["SELECT nth_value(id, 2) OVER () FROM u"],
-    "row constructor": ["SELECT 1 FROM u WHERE (id, name) IN ((1, 'a'))"],
+    "row constructor": ["SELECT 1 FROM u WHERE (id, name) IS DISTINCT FROM (1, 'a')"],
     "OVERLAPS": ["SELECT (now(), INTERVAL '1 day') OVERLAPS (now(), now())"],
     "SYMMETRIC": ["SELECT 1 BETWEEN SYMMETRIC 2 AND 0"],
     "NORMALIZED": ["SELECT name IS NOT NORMALIZED FROM u"],

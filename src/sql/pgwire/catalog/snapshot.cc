@@ -47,6 +47,7 @@ Columns Snapshot::Entry::columns() const {
     for (const char* bound : {"WINDOWSTART", "WINDOWEND"}) all.push_back({bound, TypeKind::bigint});
   std::ranges::copy_if(source->columns, std::back_inserter(all),
                        [](const Column& it) { return it.role != ColumnRole::key; });
+  for (Column& column : all) column.name = source->spelling(column.name);
   return all;
 }
 
