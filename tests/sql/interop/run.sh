@@ -27,6 +27,7 @@ if compgen -G '/usr/lib/postgresql/*/bin/postgres' > /dev/null; then
   step $python -m tests.sql.interop.postgres_tools
   step $python -m tests.sql.interop.captured_view
   step $python -m tests.sql.interop.captured_answers
+  step $python -m tests.sql.interop.captured_order
   step $python -m tests.sql.interop.stale_views
   step $python -m tests.sql.interop.captured_types
 else
