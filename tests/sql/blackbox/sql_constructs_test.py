@@ -63,7 +63,7 @@ VIEWS = [
     "sum(score) OVER (ORDER BY id ROWS BETWEEN 1 FOLLOWING AND UNBOUNDED FOLLOWING) AS c FROM p",
     "SELECT id AS a, (id % 3, team) IN (SELECT author, 'a' FROM p WHERE id < 6) AS b FROM u WHERE (id, 1.25) NOT IN (SELECT author, score FROM p)",
     "SELECT count(DISTINCT (author, score * weight)) AS a, count(u.*) AS b FROM p LEFT JOIN u ON u.id = author "
-    "WHERE (p.id % 3, weight) IN (SELECT id, id FROM u) OR (author, p.id) IN ((2, 6), (NULL, 4))",
+    "WHERE (p.id % 3, weight) IN (SELECT id, id * 1 FROM u) OR (author, p.id) IN ((2, 6), (NULL, 4))",
     *(rows + query for rows in SPELLED for query in EQUATING)]
 PULLS = [
     "SELECT u.id, x.* FROM u LEFT JOIN LATERAL (SELECT count(*), sum(score) FROM (SELECT * FROM p WHERE author = u.id ORDER BY id LIMIT 2) p) x ON true ORDER BY 1",
