@@ -15,6 +15,12 @@ constexpr std::string_view key_order_version = "1";
 // A host can change the weights of a locale without a new version of its library.
 constexpr std::string_view collation_sample = "aAzZ 09_-.'éÅßçñøłşchll ΩωЯяאعकก한あア中文😀";
 
+void append_unsigned_bytes(std::string& out, std::string_view bytes) {
+  for (std::size_t zero = 0; (zero = bytes.find('\0')) != std::string_view::npos; bytes.remove_prefix(zero + 1))
+    out.append(bytes.substr(0, zero + 1)) += '\1';
+  out.append(bytes).append(2, '\0');
+}
+
 // Within a container, NULL comes first, and text and BYTES are compared as unsigned bytes.
 void append_item(std::string& out, const Value& item) {
   const serde::Type type = item.type();
@@ -23,7 +29,7 @@ void append_item(std::string& out, const Value& item) {
     for (const Value& inner : item.items()) append_item(out += '\1', inner);
     out += '\0';
   } else if (type == serde::Type::string || type == serde::Type::bytes) {
-    append_ordered(out, Collator().keyed(item), {.nulls_first = true});
+    append_unsigned_bytes(out += '\1', item.as_string());
   } else {
     append_ordered(out, item, {.nulls_first = true});
   }
@@ -52,6 +58,7 @@ SqlResult<BoundExpr> bind_sort_key(const Type& type, const ExpressionRules& rule
 }  // namespace
 
 std::string effective_collation(const Type& type, const ExpressionRules& rules) {
+  if (is_json_text(type)) return rules.collation;
   if (!type.contains(TypeKind::string) || (type.is(TypeKind::string) && !is_text(type))) return {};
   const std::string name = prevailing(type.collation(), {rules.collation}).name;
   return name == usual_collation ? byte_collation : name;
@@ -69,11 +76,17 @@ KeyOrder::KeyOrder(const Source& table) : name_(key_order_version) {
     }
     if (!sort_key->column()) column.sort_key = *sort_key;
     column.collation = effective_collation(key.type, rules);
+    column.is_byte_text =
+        is_text(key.type) && !is_citext(key.type) && !is_mysql_enum(key.type) && column.collation == byte_collation;
     append_type_facts(name_, key.type, rules);
   }
 }
 
 bool KeyOrder::append_column(std::size_t column, const Value& value, std::string& out) const {
+  if (columns_[column].is_byte_text && !value.is_null()) {
+    append_unsigned_bytes(out += '\0', value.as_string());
+    return true;
+  }
   const BoundExpr& sort_key = columns_[column].sort_key;
   std::string error;
   const Value sorted = sort_key ? sort_key.evaluate({&value, 1}, error) : value;

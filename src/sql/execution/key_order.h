@@ -26,7 +26,7 @@ class KeyOrder {
 
   // Orders with one name give the same bytes.
   const std::string& name() const { return name_; }
-  // The collation of a column, which is empty unless it has text. Nothing if the column's values cannot be ordered.
+  // The collation of a column, as effective_collation() gives it. Nothing if the column's values cannot be ordered.
   const std::optional<std::string>& collation(std::size_t column) const { return columns_[column].collation; }
 
   // The key may be null.
@@ -38,13 +38,14 @@ class KeyOrder {
   struct KeyColumn {
     BoundExpr sort_key;  // reads a row with only the column. Empty if the value is its own
     std::optional<std::string> collation;
+    bool is_byte_text = false;  // the usual text key, for which `sort_key` would only take longer
   };
 
   std::vector<KeyColumn> columns_;
   std::string name_;
 };
 
-// That by which these rules compare values of the type. Empty for ksqlDB's order, and for a type without text.
+// That by which these rules compare values of the type. Empty for ksqlDB's order, and for a type that needs none.
 std::string effective_collation(const Type& type, const ExpressionRules& rules);
 
 }  // namespace highwater::sql

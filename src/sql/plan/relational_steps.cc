@@ -3,8 +3,10 @@
 
 #include <algorithm>
 #include <map>
+#include <utility>
 
 #include "sql/plan/event_time.h"
+#include "sql/types/interval_value.h"
 
 namespace highwater::sql {
 namespace {
@@ -61,6 +63,13 @@ class StepBuilder {
     HW_ASSIGN(Flow flow, build_all(node));
     const Exprs all = node.row.expressions();
     const Exprs key(all.begin(), all.begin() + static_cast<std::ptrdiff_t>(key_width));
+    // An interval has the form of the result's topic by now, which reading it as an interval would undo.
+    const Layout typed = std::exchange(flow.row, {});
+    for (std::size_t i = 0; i < typed.size(); ++i) {
+      const Type& type = typed.type(i);
+      const Type text = type.is_nested() ? Type::array(TypeKind::string) : Type(TypeKind::string);
+      flow.row.add(typed.expr(i), is_interval_text(type) || has_interval_texts(type) ? text : type);
+    }
     HW_TRY(exchange(flow, key, all, {.topic = node.is_placed_by(key) ? "" : "latest"}));
     add(flow, LatestStep{"latest", expiry_of(key, node)});
     return {};

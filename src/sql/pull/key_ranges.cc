@@ -22,6 +22,9 @@ bool sorts_alike_in_utf16(const Value& value) {
          std::ranges::all_of(value.as_string(), [](unsigned char byte) { return byte < 0xEE; });
 }
 
+// It is ordered and compared by its collation alone.
+bool is_usual_text(const Type& type) { return is_text(type) && !is_citext(type) && !is_mysql_enum(type); }
+
 class RangeFinder {
  public:
   RangeFinder(const Source& table, const Scope& scope, const KeyValueFinder& find_value)
@@ -60,7 +63,7 @@ class RangeFinder {
     const std::string own = has_utf16_order(column) ? byte_collation : effective_collation(type, scope_.rules);
     if (order_.collation(column) != own) return false;
     if (scope_.rules.is_postgres) return true;
-    if (type.is(TypeKind::string)) return is_text(type) && !ignores_spelling(own);
+    if (type.is(TypeKind::string)) return is_usual_text(type) && !ignores_spelling(own);
     return !type.is(TypeKind::bytes) && !type.is(TypeKind::float64) && !type.is_nested();
   }
 
@@ -131,6 +134,8 @@ class RangeFinder {
     if ((!compares && term.kind != ExprKind::between && term.kind != ExprKind::in_list) ||
         term.args.size() > max_key_boxes)
       return {};
+    // MySQL sorts an enum by its labels, but `<` compares their texts.
+    if (is_mysql_enum(keys_[column].type) && term.text != "=" && term.kind != ExprKind::in_list) return {};
     std::vector<KeyRange> points;
     for (std::size_t i = 0; i < term.args.size(); ++i) {
       if (i == side) continue;
@@ -176,8 +181,10 @@ class RangeFinder {
     if (const std::string& name = given.collation().name;
         has_text(type) && !name.empty() && order_.collation(column) != name)
       return {};
-    const bool has_own_type = (type.is(TypeKind::string) && operand->kind == ExprKind::string_literal) ||
-                              (given == type && given.database_type() == type.database_type());
+    const bool has_own_type =
+        (type.is(TypeKind::string) && operand->kind == ExprKind::string_literal) ||
+        (is_usual_text(type) && is_usual_text(given) && given.database_type() == DatabaseType()) ||
+        (given == type && given.database_type() == type.database_type());
     if (!has_own_type && type.is(TypeKind::string)) return {};
     const Value value =
         has_own_type ? canonical_value(*bound->constant(), type.database_type()) : find_value_(column, *operand);

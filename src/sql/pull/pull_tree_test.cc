@@ -168,12 +168,12 @@ TEST_CASE("a pull query with little memory sorts in a file, and holds the smalle
   CHECK(host.run("SELECT l.k FROM large l, small s ORDER BY 1") == "The disk is full.");
 }
 
-TEST_CASE("a client of PostgreSQL gets a short range of keys by lookups") {
+TEST_CASE("a client of PostgreSQL gets a short range in one of several key columns by lookups") {
   Catalog catalog;
   catalog.sources["T"] = std::make_shared<Source>(
-      Source{.name = "T", .kind = SourceKind::table, .columns = *parse_schema("K INT KEY, V INT")});
+      Source{.name = "T", .kind = SourceKind::table, .columns = *parse_schema("K INT KEY, L INT KEY, V INT")});
   const auto keys_of = [&](const std::string& condition) {
-    Query query = *parse_statement({"SELECT v FROM t WHERE " + condition}).value().query;
+    Query query = *parse_statement({"SELECT v FROM t WHERE l = 1 AND (" + condition + ")"}).value().query;
     query.session_zone = "UTC";
     return plan_pull_query(query, catalog).value().keys.value_or(std::vector<Row>()).size();
   };

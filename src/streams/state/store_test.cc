@@ -6,6 +6,7 @@
 #include <array>
 #include <map>
 #include <random>
+#include <ranges>
 
 #include "streams/state/test_storage.h"
 
@@ -16,11 +17,29 @@ using Entries = std::map<std::pair<std::string, Slot>, std::string>;
 
 const StoreDefinition texts{.name = "texts", .format = Serdes<std::string, std::string>().over(), .has_slots = true};
 
+std::vector<StoredEntry> read_all(Store& store, Cursor cursor) {
+  std::vector<StoredEntry> entries;
+  for (; !cursor.is_done; cursor.grow_pages())
+    for (StoredEntry& entry : store.next_page(cursor)) entries.push_back(std::move(entry));
+  return entries;
+}
+
 Entries entries_of(Store& store, std::size_t page_entries) {
   Entries entries;
-  for (Cursor cursor{.page_entries = page_entries}; !cursor.is_done; cursor.grow_pages())
-    for (const StoredEntry& entry : store.next_page(cursor)) entries[{entry.key, entry.slot}] = entry.value;
+  for (const StoredEntry& entry : read_all(store, {.page_entries = page_entries}))
+    entries[{entry.key, entry.slot}] = entry.value;
   return entries;
+}
+
+// Sorts by that many last bytes of a key, of which some keys have the same. With 0, it has no order.
+StoreDefinition by_last_bytes(std::size_t count) {
+  StoreDefinition definition = texts;
+  const auto append = [count](const void* key, std::string& out) {
+    const std::string& text = *static_cast<const std::string*>(key);
+    out += text.substr(text.size() - count);
+  };
+  if (count > 0) definition.order = {std::to_string(count), append};
+  return definition;
 }
 
 TEST_CASE("a store and its changelog equal a map, whatever is cached") {
@@ -58,6 +77,49 @@ TEST_CASE("a store and its changelog equal a map, whatever is cached") {
     CHECK(entries_of(restored, 128) == model);
     CHECK(!error);
   }
+}
+
+TEST_CASE("a store reads ranges of its order in both directions, also after conversions that were cut short") {
+  std::mt19937 random(1);
+  std::optional<Error> error;
+  MemoryStorage storage;
+  Entries model;
+  for (std::int64_t life = 0; life < 60; ++life) {
+    CAPTURE(life);
+    const std::size_t count = random() % 3;
+    const StoreDefinition definition = by_last_bytes(count);
+    Store store(definition, &storage, error);
+    for (auto steps = random() % 2 == 0 ? random() % 8 : 10'000; steps > 0 && store.is_converting(); --steps)
+      store.convert(2'000);
+    if (store.is_converting()) continue;
+    for (unsigned step = 0; step < 150; ++step) {
+      const std::string key = std::string(random() % 2 * 252, '\0') + std::to_string(10 + (random() % 150));
+      const Slot slot{static_cast<std::int64_t>(random() % 3), 0};
+      REQUIRE((store.find(key, slot) != nullptr) == model.contains({key, slot}));
+      const std::string value = std::to_string(random());
+      const bool deletes = random() % 3 == 0;
+      store.put(key, slot, deletes ? NullableBytes() : value, 0);
+      model[{key, slot}] = value;
+      if (deletes) model.erase({key, slot});
+      const auto has_key = [&](const auto& entry) { return entry.first.first == key; };
+      REQUIRE(std::ssize(read_all(store, {.page_entries = 1, .key = key})) == std::ranges::count_if(model, has_key));
+    }
+    REQUIRE(entries_of(store, 1) == model);
+    const auto order_of = [count](const std::string& key) { return count > 0 ? key.substr(key.size() - count) : key; };
+    Cursor range{.from = "3", .to = "7", .page_entries = 1 + (random() % 5)};
+    const std::vector<StoredEntry> up = read_all(store, range);
+    CHECK(std::ssize(up) == std::ranges::count_if(model, [&](const auto& entry) {
+            return order_of(entry.first.first) >= "3" && order_of(entry.first.first) < "7";
+          }));
+    CHECK(std::ranges::is_sorted(up, {}, [&](const StoredEntry& entry) { return order_of(entry.key); }));
+    range.descends = true;
+    const std::vector<StoredEntry> down = read_all(store, range);
+    CHECK(std::ranges::equal(up, down | std::views::reverse, {}, &StoredEntry::value, &StoredEntry::value));
+    CHECK(read_all(store, {.descends = true}).size() == model.size());
+    store.log_changes([](std::string_view, NullableBytes) {});
+    store.save();
+  }
+  CHECK(!error);
 }
 
 TEST_CASE("a key filter has all its keys and few others, and stays within its limit") {

@@ -107,7 +107,7 @@ class OfPostgresql(CollationsTest):
     def test_ranges_and_pages_of_keys_read_no_other_rows(self) -> None:
         self.fill("LOCALE_PROVIDER icu ICU_LOCALE 'en'")
         keys = {"usual": "'b'", "bytes": "'b'", "swedish": "'zoo'", "loose": "'APPLE'", "id % 9 * 0.5 - 2": "0.5", "(id % 9 - 4)::float8": "-1",
-                "TIMESTAMP '1969-12-28' + id % 9 * INTERVAL '1 day 1 microsecond'": "'1970-01-01'",
+                "TIMESTAMP '1969-12-28' + id % 9 * INTERVAL '1 day 1 microsecond'": "'1970-01-01'", "id % 9 * INTERVAL '11 days'": "INTERVAL '1 month'",
                 "md5((id % 9)::text)::uuid": "'a87ff679-a2f3-e71d-9181-a67b7542122c'", "to_jsonb(id % 12)": "'9'"}
         reads = {}
         for number, (key, bound) in enumerate(keys.items()):

@@ -51,7 +51,7 @@ class TestCatalog final : public PullHost {
     system_ = std::make_unique<SystemCatalog>(query, snapshot);
     catalog_ = system_->catalog_for(query, {});
     HW_ASSIGN(tree_, plan_pull_tree(query, catalog_, {}));
-    columns = result_columns(query, tree_.columns);
+    columns = result_columns(query, tree_.columns, {});
     rows.clear();
     PullState state(*this, max_steps, 8 << 20);
     tree_.rows(state, [&](RowView row) {
