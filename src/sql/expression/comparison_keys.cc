@@ -37,6 +37,11 @@ ComparisonKeys keys_of_strings(KeyOf key_of) {
           }};
 }
 
+// MariaDB orders the parts of some uuids from the last to the first.
+bool lacks_order(const Type& type) {
+  return is_opaque(type) || (is_uuid(type) && ignores_spelling(type.collation().name));
+}
+
 std::unexpected<Error> unknown_order() {
   return unsupported(
       "The change events do not tell how the database orders this type. To order its text, cast it to TEXT. For an "
@@ -134,7 +139,7 @@ FoundKeys find_comparison_keys(std::span<const Type> types, Compared purpose, co
   if (first == types.end()) return std::nullopt;
   const Type& type = *first;
   const bool orders = purpose != Compared::for_equality;
-  if (orders && !rules.has_utf16_order && std::ranges::any_of(types, is_opaque)) return unknown_order();
+  if (orders && !rules.has_utf16_order && std::ranges::any_of(types, lacks_order)) return unknown_order();
   if (std::ranges::any_of(types, [&](const Type& it) { return is_known(it) && it != type; }))
     return text_keys(types, type, purpose, rules);
   if (is_json_text(type)) return json_keys(type, purpose, rules);

@@ -211,6 +211,8 @@ DatabaseType mysql_type(const DatabaseType& stated, const serde::Schema& written
   if (const auto labels =
           written && written.name().ends_with(".data.Enum") ? written.parameter("allowed") : std::nullopt)
     return {.kind = Kind::mysql_enum, .labels = fmt::format(",{}", *labels)};
+  if (written && written.name().ends_with(".data.Uuid")) return {Kind::uuid};
+  if (written && written.name().ends_with(".data.Json")) return {Kind::opaque};
   const bool is_set = written && written.name().ends_with(".data.EnumSet");
   return {is_set || stated.kind == Kind::enumeration ? Kind::mysql_enum : Kind::mysql_text};
 }
@@ -233,6 +235,9 @@ Columns with_database_types(Columns columns, const serde::TypedValue& row, std::
     if (type == DatabaseType() && column.type.database_type().is_computable()) continue;
     if (is_mysql && column.type.is(TypeKind::string)) type = mysql_type(type, written);
     column.type = column.type.with_database_type(type);
+    // Its text has this collation, which also tells it from PostgreSQL's.
+    if (is_mysql && is_uuid(column.type))
+      column.type = column.type.with_collation({"ascii_general_ci", Collation::Origin::column});
   }
   for (const auto& [field, type] : stated)
     if (const std::optional<Generation> generation = stated_generation(type))

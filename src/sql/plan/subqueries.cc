@@ -13,10 +13,15 @@ namespace {
 
 // A subquery can tell equal values of these types apart, such as 1.0 and 1 in a jsonb, or one day and 24 hours. So it
 // runs once for each text. Returns the name of the type, or nothing for other types.
-std::string_view type_passed_as_text(const Type& type, const Rules& rules) {
-  if (!rules.expressions.is_postgres) return {};
-  if (is_json_text(type) || (is_citext(type) && !rules.layout.has_utf16_order)) return captured_type_name(type);
-  return is_calendar_interval(type) ? "INTERVAL" : "";
+std::optional<TypeName> type_passed_as_text(const Type& type, const ExpressionRules& rules) {
+  if (!rules.is_postgres) return std::nullopt;
+  if (rules.orders_arrays() && is_plain_array(type))
+    return type_passed_as_text(type.element(), rules).transform([](const TypeName& element) {
+      return TypeName{.name = "[]", .arguments = {element}};
+    });
+  if (is_json_text(type) || (is_citext(type) && !rules.has_utf16_order))
+    return TypeName{.name = std::string(captured_type_name(type))};
+  return is_calendar_interval(type) ? std::optional(TypeName{.name = "INTERVAL"}) : std::nullopt;
 }
 
 // A walk of the tree visits a shared node once for each reader.
@@ -266,22 +271,26 @@ SqlResult<KeyedSubquery> SubqueryPlanner::resolve(ExprKind kind, const OuterRefe
   Enclosing enclosing{.correlated = split.inner, .is_expression = true};
   if (result.has_domain) {
     result.is_plain_aggregate = false;
-    std::vector<std::string_view> types;
+    std::vector<std::optional<TypeName>> types;
     std::vector<std::string> collations;  // under which equal text may differ
     for (ExprPtr& column : result.outer) {
       HW_ASSIGN(const BoundExpr bound, context_.bind(column, *rows_));
-      if (!types.emplace_back(type_passed_as_text(bound.type(), context_.rules)).empty())
+      if (types.emplace_back(type_passed_as_text(bound.type(), context_.rules.expressions)))
         column = cast_by_name(column, "TEXT");
-      const std::string& collation = bound.type().collation().name;
-      if (!collations.emplace_back(is_text(bound.type()) && ignores_spelling(collation) ? collation : "").empty())
+      const std::string& collation = scalar_of(bound.type()).collation().name;
+      if (!collations.emplace_back(has_text(bound.type()) && ignores_spelling(collation) ? collation : "").empty())
         column = collated(column, usual_collation);
     }
     HW_ASSIGN(enclosing.domain, domain_of(result.outer, context));
     enclosing.correlated = enclosing.domain_values = enclosing.domain->row.expressions();
     for (std::size_t i = 0; i < types.size(); ++i)
-      if (!types[i].empty()) enclosing.domain_values[i] = cast_by_name(enclosing.correlated[i], types[i]);
+      if (const std::optional<TypeName>& type = types[i])
+        enclosing.domain_values[i] = make_expr({.kind = ExprKind::cast,
+                                                .args = {enclosing.correlated[i]},
+                                                .type = std::make_shared<TypeName>(*type),
+                                                .position = enclosing.correlated[i]->position});
     for (std::size_t i = 0; i < collations.size(); ++i)
-      if (!collations[i].empty()) enclosing.domain_values[i] = collated(enclosing.correlated[i], collations[i]);
+      if (!collations[i].empty()) enclosing.domain_values[i] = collated(enclosing.domain_values[i], collations[i]);
     enclosing.domain_names = outer_columns;
     context.allows_cross_join = true;
   }

@@ -44,7 +44,7 @@ Value as_key_value(const Expr& expr, const Type& key, const ExpressionRules& rul
       return parse_postgres_time(expr.text, key, rules.zone).value_or(Value());
     // These are converted before they are compared.
     const bool changes_zone = is_instant(key) ? is_local_time(type) : is_local_time(key) && is_instant(type);
-    if (ignores_spelling(prevailing(key.collation(), type.collation()).name)) return {};
+    if (is_text(key) && ignores_spelling(prevailing(key.collation(), type.collation()).name)) return {};
     if (is_real(key) || is_captured_duration(key) || (changes_zone && rules.zone.id() != "UTC")) return {};
   }
   const Value value = canonical_value(*bound->constant(), key.database_type());

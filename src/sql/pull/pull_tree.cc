@@ -274,8 +274,8 @@ class PullTreeBuilder {
       HW_ASSIGN(BoundExprs key, bind_all(window.partition_by, flow.row));
       HW_ASSIGN(OverFunction function, bind_over(*call, context_.scope(flow.row)));
       // Each row would hold a collection or a sketch of its own.
-      if (call->text == "COUNT_DISTINCT" ||
-          (function.aggregate && function.type.is_nested() && !call->text.ends_with("_VALUE")))
+      const bool chooses = function.is_extreme || call->text.ends_with("_VALUE");
+      if (call->text == "COUNT_DISTINCT" || (function.aggregate && function.type.is_nested() && !chooses))
         return refuse(call->text + " with OVER");
       flow.row.add(call, function.type);
       flow.rows = over_rows(std::move(flow.rows), std::move(key), std::move(keys), std::move(function));
