@@ -200,8 +200,8 @@ class Events(ResultsTest):
         self.ksql(table.format("mixed", "mixed"))
         self.assert_rows("SELECT * FROM mixed_v;", [["a", "y"], ["b", "x"]])
         self.send("mixed", 0, "c", "c", {}, connector="mysql")
-        for result in self.ksql(table.format("other", "mixed")):
-            self.assertIn("ID, NOTE of OTHER: MySQL", str(result["warnings"]))
+        self.ksql(table.format("other", "mixed"))
+        self.assertIn("has named its collation", self.refusal("CREATE MATERIALIZED VIEW found AS SELECT id FROM other WHERE note = 'x';"))
 
     def test_mistakes_are_named(self):
         query = self.declare("bad")

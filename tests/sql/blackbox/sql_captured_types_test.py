@@ -1,5 +1,6 @@
-"""Captured columns of the types jsonb, json, uuid and smallint, and enums, give PostgreSQL's answers in pull queries and views."""
+"""Captured columns of types that have the form of text or of a number give PostgreSQL's answers in pull queries and views."""
 
+import struct
 import unittest
 
 from tests.harness.databases.postgres import PASSWORD, USER
@@ -62,9 +63,30 @@ VIEWS = {
               "SELECT n FROM sizes ORDER BY size"),
     "members": ("SELECT key, COUNT(value) AS n FROM tickets, jsonb_each(attrs) GROUP BY key", "SELECT * FROM members ORDER BY key")}
 
+HOSTS = r"""CREATE EXTENSION citext; CREATE TYPE "RunStatus" AS ENUM ('new', 'done');
+CREATE TABLE hosts (id int PRIMARY KEY, mail citext, ip inet, net cidr, words tsvector, span numrange, price money, status "RunStatus", token uuid,
+                    doc jsonb, wait interval, waits interval[], tokens uuid[]);
+INSERT INTO hosts VALUES
+  (1, 'Ann@x', '10.0.0.9', '10.0.0.9', $$'it''s':1A,2 'a\\b c' fat$$, '[1,5]', 1.25, 'done', md5('1')::uuid, '{"a": 1.0}', '1 mon -1 day 0.000001 s',
+   '{36 hours,NULL}', ARRAY[md5('1')::uuid]),
+  (2, 'ann@X', '9.0.0.1/8', '9.0.0.0/8', '', 'empty', 2, 'new', md5('2')::uuid, 'null', '0', '{}', '{}'),
+  (3, 'Bo', '::1', '::/0', NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL)"""
+OF_HOSTS = [
+    "SELECT id FROM hosts WHERE mail = 'ANN@X' AND mail LIKE 'a%' AND mail::text <> 'ann@X'",
+    "SELECT id, COUNT(*) OVER (PARTITION BY mail), LOWER(mail) FROM hosts ORDER BY mail, id",
+    "SELECT ip, ip::text AS long, ip || '', net, words FROM hosts WHERE ip <> '::0:1/128' ORDER BY ip",
+    "SELECT a.id FROM hosts a JOIN hosts b ON a.ip = b.net WHERE b.net = '10.0.0.9'",
+    "SELECT (SELECT words FROM hosts b WHERE b.mail = a.mail AND b.id > a.id) FROM hosts a ORDER BY id",
+    "SELECT words, COUNT(*) FROM hosts GROUP BY id ORDER BY id",
+    "SELECT SUM(price)::numeric / 2 > 1 FROM hosts",
+    """SELECT id, COALESCE(tokens, '{}'::uuid[]) FROM hosts WHERE status > 'new'::"RunStatus" OR status = ANY('{new}'::text[]::"RunStatus"[]) ORDER BY id""",
+    "SELECT waits, waits[1] AS one, (SELECT COUNT(*) FROM hosts b WHERE b.waits < a.waits) FROM hosts a ORDER BY waits"]
+REFUSED = {"words > 'a'": "cast it to TEXT", "span = '[1,5.0]'": "cast it to TEXT", "span @> '3'": "cast it to TEXT", "(price + price) / 3 > 1": "Cast it to NUMERIC",
+           "mail ~ 'ann'": "ignores case", "token = status": "UUID and RunStatus have no common type", "ip = 'a'": "to INET"}
+KEPT = "SELECT id, mail, ip, net, words, status, token, doc, wait, waits, tokens FROM {}"
 
-@needs_psql
-class CapturedTypes(CapturedTypesTest):
+
+class ComparedTest(CapturedTypesTest):
     def expected(self, query):
         """The types and the rows. An enum is sent as text."""
         rows = self.theirs.query(query)
@@ -82,6 +104,9 @@ class CapturedTypes(CapturedTypesTest):
             except AssertionError:
                 self.assertEqual(self.answer(query), expected, query)
 
+
+@needs_psql
+class CapturedTypes(ComparedTest):
     def test_answers_equal_those_of_the_database_also_after_a_new_label_or_order(self):
         self.capture_tickets()
         self.ours, self.theirs = Client(self, self.port), Client(self, self.database.port, user=USER, password=PASSWORD)
@@ -96,8 +121,7 @@ class CapturedTypes(CapturedTypesTest):
         self.assertIn("need parentheses", self.answer("SELECT attrs || attrs ->> 'color' FROM tickets"))
         self.assertIn("to UUID", self.answer("SELECT n FROM tickets WHERE id = 'a0'"))
         self.assertEqual(self.rows("SELECT n FROM tickets ORDER BY rank LIMIT 2;"), [[2], [3]])
-        by_size = self.sql.post("/query", {"ksql": "SELECT n FROM tickets ORDER BY attrs->'size';"})
-        self.assertIn("order of TICKETS.ATTRS", by_size.headers["Highwater-Notice"])
+        self.assertEqual(self.rows("SELECT n FROM tickets ORDER BY attrs->'size' LIMIT 1;"), [[4]])
         self.ksql("CREATE TABLE above AS SELECT id, n FROM tickets WHERE rank > 'low';")
         expected = self.database.run("SELECT COUNT(*) FROM tickets WHERE rank > 'low'")
         eventually("the rows", lambda: self.ours.query("SELECT COUNT(*) FROM above") == [[expected]] and not self.ours.notices)
@@ -122,6 +146,39 @@ class CapturedTypes(CapturedTypesTest):
         self.start(self.settings)
         self.ours = Client(self, self.port)
         self.await_equal([*ORDERED, *reads])
+
+
+@needs_psql
+class OtherTypes(ComparedTest):
+    def binary_copy(self, client, query):
+        client.socket.sendall(b"Q" + struct.pack(">i", len(text := f"COPY ({query}) TO STDOUT (FORMAT binary)\0".encode()) + 4) + text)
+        data = b""
+        while (head := client.input.read(5))[:1] != b"Z":
+            data += client.input.read(int.from_bytes(head[1:]) - 4) * (head[:1] in b"dE")
+        client.input.read(1)
+        return data
+
+    def test_values_are_compared_as_in_the_database_or_not_at_all_and_topics_keep_them(self):
+        self.capture_table("hosts", HOSTS, 3)
+        self.ours, self.theirs = Client(self, self.port), Client(self, self.database.port, user=USER, password=PASSWORD)
+        for query in OF_HOSTS:
+            with self.subTest(query):
+                self.assertEqual((self.answer(query), self.ours.notices), (self.expected(query), []))
+        for condition, error in REFUSED.items():
+            with self.subTest(condition):
+                self.assertIn(error, self.answer(f"SELECT id FROM hosts WHERE {condition}"))
+        binary = "SELECT ip, net, words, waits FROM hosts ORDER BY id"
+        self.assertEqual(self.binary_copy(self.ours, binary), self.binary_copy(self.theirs, binary))
+        self.ksql("CREATE TABLE mails AS SELECT mail, COUNT(*) AS n FROM hosts GROUP BY mail;")
+        self.assert_rows("SELECT n FROM mails WHERE mail = 'ANN@X';", [[2]])
+        reads = []
+        for name in "JSON", "AVRO", "PROTOBUF":
+            # The second view reads the topic of the first.
+            for view, select in {f"{name}_1": KEPT.format("hosts"), f"{name}_2": KEPT.format(f"{name}_1") + " WHERE status IS DISTINCT FROM 'new'::\"RunStatus\""}.items():
+                self.database.run(f"CREATE VIEW {view} AS {select}")
+                self.ours.query(f"CREATE MATERIALIZED VIEW {view} WITH (value_format='{name}') AS {select}")
+                reads.append(KEPT.format(view) + " ORDER BY ip")
+        self.await_equal(reads)
 
 
 @needs_psql

@@ -13,8 +13,8 @@ MAX_REFUSED_SHARE = 0.056
 @needs_psql
 class Generated(GeneratedQueries):
     def test_answers_equal_those_of_postgresql(self):
-        # Arrays cannot be ordered, so they would mostly add refusals. A libc locale would have to be compiled first.
-        families = [it for it in FAMILIES if it not in ("array", "libc", "numeric")]
+        # A libc locale would have to be compiled first.
+        families = [it for it in FAMILIES if it not in ("libc", "numeric")]
         self.capture(Options(seed=1, queries=600, views=20, families=families))
         self.run_generated()
         self.assertEqual(self.report.differences, [])

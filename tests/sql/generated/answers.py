@@ -8,9 +8,11 @@ from decimal import Decimal
 
 from tests.sql.support.postgres_client import Client
 
-TEXT, JSONB, INTERVAL, NUMERIC, FLOATS, FIRST_OWN_TYPE = 25, 3802, 1186, 1700, (700, 701), 16384
+JSONB, INTERVAL, NUMERIC, FLOATS = 3802, 1186, 1700, (700, 701)
+# The types that the database has defined itself, and those as which they are sent.
+OWN_TYPES = "SELECT oid, CASE typcategory WHEN 'A' THEN 1009 ELSE 25 END FROM pg_type WHERE oid >= 16384"
 # Such a query may return any of several equal values.
-CHOOSES = re.compile(r"GROUP BY|DISTINCT|UNION|INTERSECT|EXCEPT|ORDER BY|min\(|max\(|GREATEST|LEAST")
+CHOOSES = re.compile(r"GROUP BY|DISTINCT|UNION|INTERSECT|EXCEPT|ORDER BY|min\(|max\(|GREATEST|LEAST", re.IGNORECASE)
 
 
 @dataclass(frozen=True)
@@ -33,8 +35,7 @@ class Difference:
 
 def ask(client: Client, text: str) -> Answer:
     rows = client.exchange(b"Q", text + "\0")
-    # An enum is sent as text.
-    return Answer(client.names, [TEXT if it >= FIRST_OWN_TYPE else it for it in client.types], rows, client.error, tuple(client.notices))
+    return Answer(client.names, client.types, rows, client.error, tuple(client.notices))
 
 
 def cause_of(error: str) -> str:
@@ -58,24 +59,26 @@ def canonical(of: int, text: str | None, ignored: set[int]) -> str | None:
         return "0"  # sums and the keys of views drop this sign
     if text is None or of not in ignored:
         return text
+    if of not in (NUMERIC, INTERVAL, JSONB):
+        return text.lower()  # a citext
     if of == JSONB:
         return repr(json.loads(text, parse_float=number_without_zeros, parse_int=str))
     return number_without_zeros(str(interval_length(text)) if of == INTERVAL else text)
 
 
-def ignored_forms(query: str) -> set[int]:
+def ignored_forms(query: str, citext: int) -> set[int]:
     """The types whose equal values count as the same in this query's answer."""
-    return {NUMERIC, INTERVAL, JSONB} if CHOOSES.search(query) else set()
+    return {NUMERIC, INTERVAL, JSONB, citext} if CHOOSES.search(query) else set()
 
 
-def compare(ours: Answer, theirs: Answer, ignored: set[int], *, is_ordered: bool) -> Difference | None:
+def compare(ours: Answer, theirs: Answer, ignored: set[int], own_types: dict[int, int], *, is_ordered: bool) -> Difference | None:
     if ours.error:
         return Difference("error", ours.error)
     if ours.names != theirs.names:
         return Difference("names", f"{ours.names}, not {theirs.names}")
-    if ours.types != theirs.types:
+    if ours.types != [own_types.get(it, it) for it in theirs.types]:
         return Difference("types", f"{ours.types}, not {theirs.types}")
-    got, expected = ([tuple(canonical(of, cell, ignored) for of, cell in zip(it.types, row, strict=True)) for row in it.rows] for it in (ours, theirs))
+    got, expected = ([tuple(canonical(of, cell, ignored) for of, cell in zip(theirs.types, row, strict=True)) for row in it.rows] for it in (ours, theirs))
     extra, missing = Counter(got) - Counter(expected), Counter(expected) - Counter(got)
     if extra or missing:
         return Difference("rows", f"extra {list(extra.elements())[:3]}, missing {list(missing.elements())[:3]}")

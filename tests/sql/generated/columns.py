@@ -48,6 +48,10 @@ TYPES = {it.name: it for it in (
          has_extremes=False),
     Type("doc", "jsonb", "jsonb", DOCUMENTS, has_extremes=False, has_twins=True),
     Type("mood", "enum", "mood", ("low", "normal", "high", "Top")),
+    Type("mail", "citext", "citext", WORDS, has_twins=True),
+    Type("host", "inet", "inet", ("9.0.0.1", "10.0.0.9", "10.0.0.0/8", "10.0.0.9/8", "10.0.0.9/24", "::1", "2001:db8::/32", "::ffff:1.2.3.4")),
+    Type("spans", "array", "interval[]", ("{}", '{"1 day"}', '{"25 hours",NULL}', '{"1 mon","-1 sec"}')),
+    Type("moods", "array", "mood[]", ("{}", "{low}", "{Top}", "{high,low}", "{high,NULL}")),
     Type("ints", "array", "int[]", ("{}", "{1}", "{1,2}", "{2,1}", "{1,NULL}", "{NULL}", "{3,3,-1}")),
     Type("words", "array", "text[]", ("{}", "{a}", '{a,""}', '{B,"a b",NULL}')),
     Type("bytes", "bytea", "bytea", ("\\x", "\\x00", "\\x61", "\\x6100", "\\x7f", "\\x80", "\\xff01"), has_extremes=False))}
@@ -77,7 +81,9 @@ OPERATIONS: list[Form] = [
     ("int", "cardinality($0)", "ints"), ("int", "($0)[1]", "ints"), ("ascii", "($0)[2]", "words"), ("ints", "ARRAY[$0, $1]", "int", "int"),
     ("bool", "($0 = ANY($1))", "int", "ints"), ("bool", "($0 && $1)", "ints", "ints"), ("ints", "($0 || $1)", "ints", "ints"),
     ("int", "length($0)", "bytes"), ("bytes", "($0 || $1)", "bytes", "bytes"), ("ascii", "encode($0, 'hex')", "bytes"),
-    *(("ascii", "$0::text", it) for it in ("int", "big", "bool", "date", "milli", "time", "stamp", "instant", "uuid", "mood", "ints")),
+    *(("ascii", "$0::text", it) for it in ("int", "big", "bool", "date", "milli", "time", "stamp", "instant", "uuid", "mood", "ints", "host")),
+    ("mood", "($0)[1]", "moods"), ("moods", "ARRAY[$0, $1]", "mood", "mood"), ("bool", "($0 = ANY($1))", "mood", "moods"), ("mood", "$0::text::mood", "mood"),
+    ("span", "($0)[1]", "spans"), ("bool", "($0 LIKE 'a%')", "mail"), ("text", "lower($0)", "mail"),
     *(form for it in ("milli", "stamp", "instant") for form in (
         ("date", "$0::date", it), (it, "date_trunc('month', $0)", it), (it, "($0 + interval '1 day')", it), ("dec", "extract(hour FROM $0)", it))),
     *(form for it in TEXTS for form in (
@@ -96,4 +102,4 @@ AGGREGATES: list[Form] = [
     ("doc", "jsonb_agg($0 ORDER BY $0)", "int"),
     *(("big", "count(DISTINCT $0)", it) for it in TYPES),
     *((it, "string_agg($0, ',' ORDER BY $0)", it) for it in TEXTS),
-    *((it, "percentile_disc(0.5) WITHIN GROUP (ORDER BY $0)", it) for it in ("int", "dec", "date", "stamp", "mood", *TEXTS))]
+    *((it, "percentile_disc(0.5) WITHIN GROUP (ORDER BY $0)", it) for it in ("int", "dec", "date", "stamp", "mood", "host", *TEXTS))]

@@ -8,7 +8,7 @@ import shutil
 import subprocess
 import time
 from collections import Counter
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 from dataclasses import dataclass, field
 from unittest import mock
 
@@ -20,7 +20,8 @@ from tests.sql.support.postgres_client import Client
 from tests.sql.support.postgres_port import PostgresTest
 from tests.sql.support.server import eventually
 
-from .answers import NUMERIC, Answer, Difference, ask, cause_of, compare, ignored_forms
+from . import sqlsmith
+from .answers import NUMERIC, OWN_TYPES, Answer, Difference, ask, cause_of, compare, ignored_forms
 from .columns import FAMILIES, TYPES
 from .queries import Generator
 from .tables import TABLES, Tables
@@ -29,6 +30,7 @@ from .tree import Node
 LIBC_LOCALE = "en_US.utf8"
 COLLATIONS = {"C": "LOCALE 'C.utf8'", "icu": "LOCALE_PROVIDER icu ICU_LOCALE 'en'", "libc": f"LOCALE '{LIBC_LOCALE}'"}
 VIEWS_AT_ONCE, VIEW_SHRINKS = 20, 12
+MAX_SQLSMITH_ROWS = 1000
 
 
 @dataclass
@@ -86,6 +88,8 @@ class GeneratedQueries(PostgresTest):
         self.prepare_collations()
         self.theirs = Client(self, self.database.port, options.zone, USER, PASSWORD)
         self.theirs.query(self.tables.definitions() + "; SET jit = off")
+        self.own_types = {int(own or 0): int(sent or 0) for own, sent in self.theirs.query(OWN_TYPES)}
+        self.citext = int(self.theirs.query("SELECT 'citext'::regtype::oid")[0][0] or 0)
         registry, worker = self.platform.start("registry"), self.platform.start("connect", cluster_settings("generated"))
         config = self.database.source("db", ",".join(f"public.{it}" for it in TABLES)) | avro_converters(registry.url)
         config |= {"highwater.copy": "true", "topic.creation.default.partitions": options.partitions, "topic.creation.default.replication.factor": 1}
@@ -128,8 +132,8 @@ class GeneratedQueries(PostgresTest):
         return Answer([], [], [], " CXX000 Mthe server has crashed or hangs")
 
     def difference(self, query: Node, ours: Answer, theirs: Answer, *, is_ordered: bool) -> Difference | None:
-        ignored = ignored_forms(str(query)) | ({NUMERIC} if "scale" in self.options.ignores else set())
-        found = compare(ours, theirs, ignored, is_ordered=is_ordered)
+        ignored = ignored_forms(str(query), self.citext) | ({NUMERIC} if "scale" in self.options.ignores else set())
+        found = compare(ours, theirs, ignored, self.own_types, is_ordered=is_ordered)
         return None if found is None or found.kind in self.options.ignores else found
 
     def pull(self, query: Node, report: Report) -> Difference | None:
@@ -223,24 +227,34 @@ class GeneratedQueries(PostgresTest):
             elif start % 100 == 0:
                 self.change()
 
-    def sqlsmith_queries(self, count: int) -> Iterator[str]:
-        target = f"host=127.0.0.1 port={self.database.port} user={USER} password={PASSWORD} dbname=postgres"
-        command = ["sqlsmith", f"--target={target}", "--dry-run", "--exclude-catalog", f"--seed={self.options.seed}", f"--max-queries={count}"]
-        for text in subprocess.run(command, capture_output=True, text=True, check=True).stdout.split(";\n"):
-            if text.lstrip().lower().startswith(("select", "with")):
-                yield text
+    def run_for_crashes(self, text: str) -> None:
+        for statement in (f"SET LOCAL statement_timeout = 10000; {text}", f"CREATE MATERIALIZED VIEW smith AS {text}"):
+            answer = self.ask_ours(statement)
+            if answer.is_internal_error():
+                self.note("sqlsmith", Node(statement), Difference("error", answer.error))
+        if not answer.error:
+            self.ours.query("DROP MATERIALIZED VIEW smith DELETE TOPIC")
+
+    def has_few_rows(self, query: Node) -> bool:
+        counted = ask(self.theirs, f"SET LOCAL statement_timeout = 300; SELECT count(*) FROM ({query}) counted")
+        return not counted.error and int(counted.rows[0][0] or 0) <= MAX_SQLSMITH_ROWS
 
     def run_sqlsmith(self, count: int) -> None:
-        """Its queries have no single answer, so only crashes and internal errors count."""
-        self.ours.query("SET statement_timeout = 10000")
-        for text in self.sqlsmith_queries(count):
+        """As written, its queries have no single answer, so only crashes and internal errors count."""
+        result_types = {str(name): str(of) for name, of in self.theirs.query(sqlsmith.RESULT_TYPES)}
+        report, agreed = Report(), []
+        for text in sqlsmith.selects(self.database.port, self.options.seed, count):
             self.report.counts["sqlsmith"] += 1
-            for statement in (text, f"CREATE MATERIALIZED VIEW smith AS {text}"):
-                answer = self.ask_ours(statement)
-                self.report.counts["sqlsmith accepted"] += not answer.error
-                if answer.is_internal_error():
-                    self.report.differences.append(f"seed {self.options.seed}, sqlsmith: {statement}\n    {answer.error}")
-                    print(self.report.differences[-1], flush=True)
-            if not answer.error:
-                self.ask_ours("SELECT * FROM smith")
-                self.ours.query("DROP MATERIALIZED VIEW smith DELETE TOPIC")
+            self.run_for_crashes(text)
+            query = Node(sqlsmith.tamed(text, result_types))
+            if not self.has_few_rows(query):
+                continue
+            refused = report.refusals.total()
+            if difference := self.pull(query, report):
+                self.note("pull", query, difference)
+            elif report.refusals.total() == refused:
+                self.report.counts["sqlsmith compared"] += 1
+                agreed.append(query)
+        for query, difference in self.run_views(sorted(agreed, key=lambda it: len(str(it)))[:VIEWS_AT_ONCE], report):
+            self.note("view", query, difference)
+        self.report.counts["sqlsmith views"] += report.counts["view"]

@@ -17,7 +17,7 @@ class Tables:
     def definitions(self) -> str:
         columns = ", ".join(f"c_{it.name} {it.sql}" + f" COLLATE {it.collation}" * bool(it.collation) for it in self.types)
         labels = ", ".join(f"'{it}'" for it in TYPES["mood"].values)
-        script = [f"CREATE TYPE mood AS ENUM ({labels})"]
+        script = ["CREATE EXTENSION citext", f"CREATE TYPE mood AS ENUM ({labels})"]
         for name, key in TABLES.items():
             script.append(f"CREATE TABLE {name} (k int, {' int, '.join(key)} int, {columns}, version serial, PRIMARY KEY ({', '.join(key)}))")
             script += [self.insert(name) for _ in range(LAST_ID)]

@@ -21,15 +21,18 @@ INSERT INTO tickets VALUES
 
 class CapturedTypesTest(PostgresTest):
     def capture_tickets(self) -> None:
+        self.capture_table("tickets", TICKETS, 5)
+
+    def capture_table(self, name: str, script: str, rows: int) -> None:
         self.database = self.enterContext(Postgres())
-        self.database.run(TICKETS)
-        registry, worker = self.platform.start("registry"), self.platform.start("connect", cluster_settings("tickets"))
-        config = self.database.source("desk", "public.tickets") | {"highwater.copy": "true"} | avro_converters(registry.url)
+        self.database.run(script)
+        registry, worker = self.platform.start("registry"), self.platform.start("connect", cluster_settings(name))
+        config = self.database.source("desk", f"public.{name}") | {"highwater.copy": "true"} | avro_converters(registry.url)
         self.assertEqual(worker.put("/connectors/desk/config", config).status, 201)
         self.settings = {"ksql.schema.registry.url": registry.url}
         self.server = self.start(self.settings)
-        self.platform.tool("console-consumer", "--topic", "desk.public.tickets", "--from-beginning", "--max-messages", "5",
+        self.platform.tool("console-consumer", "--topic", f"desk.public.{name}", "--from-beginning", "--max-messages", str(rows),
                            "--formatter-property", "print.value=false")
         client = Client(self, self.port)
-        client.query("CREATE SOURCE TABLE tickets WITH (kafka_topic='desk.public.tickets', format='AVRO', envelope='DEBEZIUM')")
-        eventually("the rows", lambda: client.query("SELECT COUNT(*) FROM tickets") == [["5"]])
+        client.query(f"CREATE SOURCE TABLE {name} WITH (kafka_topic='desk.public.{name}', format='AVRO', envelope='DEBEZIUM')")
+        eventually("the rows", lambda: client.query(f"SELECT COUNT(*) FROM {name}") == [[str(rows)]])
