@@ -497,6 +497,14 @@ class ExpressionParser {
       in_.unsupported("The row before IN may have at most 64 terms, and no subquery.", at);
     in_.expect("(");
     if (at_rows()) {
+      // The subquery has these columns too.
+      const auto is_hidden = [](const Expr& it) {
+        return it.kind == ExprKind::column && it.qualifier.empty() &&
+               (it.text == "ROWTIME" || it.text == "WINDOWSTART" || it.text == "WINDOWEND");
+      };
+      for (const ExprPtr& column : find_all(row, is_hidden))
+        in_.unsupported("In the row before IN, write the name of the source before " + column->text + ".",
+                        column->position);
       const ExprPtr rows = subquery({.position = at});
       return in_.error() ? rows : make_row_membership(row, rows->query, at);
     }

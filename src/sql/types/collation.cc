@@ -10,14 +10,13 @@
 #include <algorithm>
 #include <array>
 #include <cctype>
-#include <clocale>
 #include <cstdint>
 #include <cstring>
 #include <memory>
-#include <type_traits>
 
 #include "common/foundation/base/utf8.h"
 #include "sql/types/interval_value.h"
+#include "sql/types/libc_weights.h"
 
 namespace highwater::sql {
 namespace {
@@ -64,23 +63,6 @@ Result<Collator::Mapping> icu_weights(const std::string& locale, UColAttributeVa
                                                           static_cast<std::int32_t>(room))));
     }
     key.resize(std::strlen(key.c_str()));
-    return key;
-  };
-}
-
-// Rows are in UTF-8, whatever the database's encoding is.
-Result<Collator::Mapping> libc_weights(std::string_view name) {
-  const std::string wanted = fmt::format("{}.UTF-8{}", name.substr(0, name.find_first_of(".@")),
-                                         name.substr(std::min(name.find('@'), name.size())));
-  const locale_t opened = newlocale(LC_COLLATE_MASK, wanted.c_str(), nullptr);
-  if (opened == nullptr) return failure(fmt::format("its host lacks the locale {}", wanted));
-  return [locale = std::shared_ptr<std::remove_pointer_t<locale_t>>(opened, freelocale)](std::string_view text) {
-    const std::string terminated(text);
-    std::string key((8 * text.size()) + 16, 0);
-    for (std::size_t room = 0; key.size() > room;) {
-      room = key.size();
-      key.resize(strxfrm_l(key.data(), terminated.c_str(), room + 1, locale.get()));
-    }
     return key;
   };
 }

@@ -20,6 +20,8 @@ JSON = {f"{part}.converter": "org.apache.kafka.connect.json.JsonConverter" for p
 WORDS = ["apple", "Apple", "APPLE ", "Banana", "banana split", "banana-split", "Cherry", "Émile", "emile", "Zhang", "adams", "Åsa", "Ärger", "zoo", "Öl",
          "straße", "strasse", "a_b", "a b", "ab", "a1", "10", "9", "", " ", "a\tb", "paid", "Paid", "paid "]
 OTHER_SCRIPTS = ["Йод", "иод", "Σοφία", "σοφια", "東京", "\uff21", "\U0001f600"]
+# The strxfrm() of glibc orders these otherwise than its strcoll().
+SIGNS = ["db5-dev", "db5+-dev", "東1-", "東1"]
 # The database's dialect has each too. X is a column, and no answer depends on the choice among equal values.
 QUERIES = [
     "SELECT id FROM t WHERE X < 'b'", "SELECT id FROM t WHERE X BETWEEN 'Apple' AND 'emile'", "SELECT id FROM t WHERE X = 'paid' OR X IN ('EMILE', 'ol')",
@@ -88,7 +90,7 @@ class OfPostgresql(CollationsTest):
         self.database.run(f"CREATE DATABASE words TEMPLATE template0 {locale}")
         self.database.run(f"""CREATE COLLATION loose (provider = icu, locale = 'und-u-ks-level1', deterministic = false);
             CREATE TABLE t (id int PRIMARY KEY, usual text, bytes text COLLATE "C", swedish text COLLATE "sv-x-icu", loose text COLLATE loose);
-            INSERT INTO t VALUES {rows_of(WORDS + OTHER_SCRIPTS, range(50), 4)}""", database="words")
+            INSERT INTO t VALUES {rows_of(WORDS + OTHER_SCRIPTS + SIGNS, range(50), 4)}""", database="words")
         self.start()
         self.declare(self.capture(self.database, "public.t", {"database.dbname": "words"}), ["usual", "bytes", "swedish", "loose"])
 
