@@ -479,6 +479,13 @@ class Binder {
     if (has_subject) variables_.emplace_back();
     HW_ASSIGN(Nodes operands, bind_all(expr.args));
     if (has_subject) variables_.pop_back();
+    // ILIKE lowers both sides, which must happen under one collation.
+    if (expr.kind == ExprKind::like && std::ranges::count(expr.args[0]->names, "ILIKE") > 0 && rules_.is_postgres &&
+        operands[0]->type().collation().origin > Collation::Origin::database && expr.args[1]->args.size() == 1) {
+      HW_ASSIGN(const NodePtr pattern, bind(*expr.args[1]->args[0]));
+      const Collation collation = prevailing(operands[0]->type().collation(), pattern->type().collation());
+      HW_ASSIGN(operands[1], apply_function(*expr.args[1], {with_collation(pattern, collation)}));
+    }
     if (rules_.is_postgres && expr.kind == ExprKind::subscript && is_json_text(operands[0]->type())) {
       operands[1] = postgres_conversion(operands[1], TypeKind::string, rules_.zone);
       return call_json_function("JSON_EXTRACT_PATH", expr, operands);

@@ -12,6 +12,7 @@
 #include "serde/datetime/calendar.h"
 #include "sql/engine/compatibility.h"
 #include "sql/formats/change_event_format.h"
+#include "sql/plan/generated_columns.h"
 #include "sql/plan/name_scope.h"
 
 namespace highwater::sql {
@@ -73,6 +74,16 @@ ColumnNames input_columns(const Plan& plan, const Source& source, const ColumnNa
   std::ranges::move(own_expressions(clauses), std::back_inserter(used));
   for (const ExprPtr& column : columns_in(used)) names.insert(column->text);
   return unexplained.empty() && std::ranges::includes(read, names) ? names : read;
+}
+
+// Those that the events of a captured table must have. A generated column is computed from others.
+std::set<std::string> event_columns(const Source& table, const ColumnNames& used) {
+  Columns read = table.columns;
+  std::erase_if(read, [&](const Column& it) { return used && !used->contains(it.name); });
+  std::set<std::string> names;
+  for (const Column& column : with_generation_inputs(table, std::move(read)))
+    if (column.generation.expression.empty()) names.insert(column.name);
+  return names;
 }
 
 std::string fault_predicate(const Fault& fault, const Source* input) {
@@ -245,15 +256,8 @@ void AnswerCheck::add_gaps(const Source& table, const PersistentQuery* reader, c
   add_lost_columns(table, reader, found);
   const std::vector<ConnectorGap> gaps = session_.backend.captures.gaps_of(table.topic);
   if (gaps.empty()) return;
-  ColumnNames columns = table.has_envelope ? columns_used(table, reader, 0) : std::nullopt;
-  // A generated column depends on others.
-  const auto is_generated = [&](const Column& it) {
-    return !it.generation.expression.empty() && columns->contains(it.name);
-  };
-  if (table.has_envelope && (!columns || std::ranges::any_of(table.columns, is_generated))) {
-    columns.emplace();
-    for (const Column& column : table.columns) columns->insert(column.name);
-  }
+  const ColumnNames columns =
+      table.has_envelope ? ColumnNames(event_columns(table, columns_used(table, reader, 0))) : std::nullopt;
   // A query has no row from an earlier topic with this name.
   cdc::Replacement start{{reader != nullptr ? property_or(reader->topic_ids, table.topic, "") : "", {}}, INT64_MAX};
   if (faults != nullptr && faults->replacements.contains(table.topic)) start = faults->replacements.at(table.topic);
@@ -281,7 +285,7 @@ void AnswerCheck::add_lost_columns(const Source& table, const PersistentQuery* r
   for (const Column& column : table.columns) {
     const std::string_view type = session_.backend.captured_types.new_type_of(table.topic, column);
     if (type.empty() && !is_interval_length(column.type)) continue;
-    if (const ColumnNames used = columns_used(table, reader, 0); used && !used->contains(column.name)) continue;
+    if (!event_columns(table, columns_used(table, reader, 0)).contains(column.name)) continue;
     const bool is_named = require(*session_.user, api::AclOperation::read, table.topic).has_value();
     const std::string name =
         is_named ? quote_identifier(table.name) + "." + quote_identifier(column.name) : "an upstream column";
