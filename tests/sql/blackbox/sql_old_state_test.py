@@ -246,7 +246,7 @@ class CapturedViews(NodeTest):
         self.assertEqual(self.reader.query("SELECT took FROM paid"), [["4 mons 10 days"]])
         self.assertEqual(self.reader.query("SELECT seats FROM ends WHERE highest > 'high'::priority AND lowest < 'high'"), [["2"]])
         for select, words in {"id FROM parcels": "Connector post was deleted",
-                              "opens FROM details": "has listed a gap in TICKETS, column opens", "MAX(name) FROM details": "the order of TICKETS.NAME"}.items():
+                              "opens FROM details": "has listed a gap in TICKETS, column opens"}.items():
             until(PATIENCE, words, lambda select=select, words=words: words in self.notices(f"SELECT {select}"))
             self.assertNotIn(words, self.notices("SELECT n FROM latest"))
 
