@@ -44,6 +44,12 @@ struct CallInputs {
 
 // Gives equal arguments the same bytes.
 Row as_distinct_key(Row arguments, const GroupCall& call) {
+  if (!call.distinct_keys.empty()) {
+    Row keys;
+    std::string error;
+    for (const BoundExpr& key : call.distinct_keys) keys.push_back(key.evaluate(arguments, error));
+    return error.empty() ? keys : arguments;
+  }
   for (std::size_t i = 0; i < arguments.size(); ++i)
     arguments[i] = with_full_scales(std::move(arguments[i]), call.aggregate.arguments[i].type());
   return arguments;
@@ -153,14 +159,19 @@ class GroupOperator {
   void update_state(std::size_t call, const Row& arguments, int sign) {
     if (!calls_[call].distinct_set) return apply(call, arguments, sign);
     start_name(call);
-    if (std::ranges::any_of(calls_[call].aggregate.arguments, contains_varying_scale, &BoundExpr::type))
-      return update_numerics(call, arguments, sign);
-    encode_internal(arguments, name_);
+    if (calls_[call].distinct_keys.empty() &&
+        std::ranges::none_of(calls_[call].aggregate.arguments, contains_varying_scale, &BoundExpr::type)) {
+      encode_internal(arguments, name_);
+    } else if (changes_) {
+      return update_spellings(call, arguments, sign);
+    } else {
+      encode_internal(as_distinct_key(arguments, calls_[call]), name_);
+    }
     if (count(sign, nullptr)) apply(call, arguments, sign);
   }
 
-  // Equal numerics are counted by their scales. The function gets the first of those entries.
-  void update_numerics(std::size_t call, const Row& arguments, int sign) {
+  // Equal values, such as 1.0 and 1.00, are counted apart. The function gets the first of those entries.
+  void update_spellings(std::size_t call, const Row& arguments, int sign) {
     const Row key = as_distinct_key(arguments, calls_[call]);
     encode_internal(key, name_);
     const std::string prefix = name_;
@@ -175,7 +186,7 @@ class GroupOperator {
     };
     Row earlier, later;
     const Row* before = first_entry(earlier);
-    if (compare_scales(arguments, key) != 0) encode_internal(arguments, name_);
+    if (!calls_[call].distinct_keys.empty() || compare_scales(arguments, key) != 0) encode_internal(arguments, name_);
     if (!count(sign, nullptr)) return;
     const Row* after = first_entry(later);
     if (same_rows(before, after)) return;

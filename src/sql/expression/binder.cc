@@ -27,6 +27,7 @@
 #include "sql/types/collation.h"
 #include "sql/types/database_type.h"
 #include "sql/types/microseconds.h"
+#include "sql/types/padding.h"
 #include "sql/types/planner_casts.h"
 #include "sql/types/scales.h"
 
@@ -121,6 +122,10 @@ SqlResult<ResolvedFunction> resolve_and_coerce(const Expr& call, Nodes& nodes, c
   function.match.zone = rules.zone;
   function.match.has_full_scales = rules.has_full_scales;
   if (rules.keeps_scales()) keep_argument_scales(function.match, nodes);
+  // Places that differ between rows may exceed those of the number.
+  if (Type& result = function.match.result;
+      rules.keeps_scales() && has_varying_scale(result) && (call.text == "ROUND" || call.text == "TRUNC"))
+    result = varying_decimal(result.precision() - result.scale(), std::max(result.scale(), varying_decimal().scale()));
   for (std::size_t i = 0; i < nodes.size(); ++i) {
     const std::string_view parameter = function.match.parameters[i];
     if (parameter == "PATH" && nodes[i]->type().is(TypeKind::string)) nodes[i] = split_array(nodes[i]);
@@ -330,6 +335,8 @@ class Binder {
     HW_ASSIGN(const DatabaseType inherited, adapt_to_postgres(call, operands));
     HW_ASSIGN(const NodePtr choice, bind_keyed_choice(call, operands, rules_));
     if (choice) return fold(choice, operands);
+    HW_ASSIGN(const NodePtr removal, use_search_keys(call, operands, rules_));
+    if (removal) return fold(removal, operands);
     if (NodePtr node = bind_case_mapping(call, operands, rules_)) return node;
 
     if (rules_.is_standard && (call.text == "CONCAT" || call.text == "CONCAT_WS")) convert_concatenated(operands, call);
@@ -421,6 +428,8 @@ class Binder {
                                  : postgres_conversion(operands[1], quoted_array_type(type), rules_.zone));
     }
     if (!operands[1]->type().is(TypeKind::array)) return invalid("ANY and ALL need an array or a subquery.");
+    if (call.args[0]->kind == ExprKind::string_literal && has_padding(operands[1]->type()))
+      operands[0] = without_padding(operands[0]);
     const ExprPtr written = make_operator(ExprKind::comparison, {call.args[0], make_column("", "")}, std::string(op));
     Nodes pair{is_constant_node(operands[0]) ? operands[0] : make_column_node(type, 0),
                make_column_node(operands[1]->type().element(), 1)};
@@ -477,15 +486,10 @@ class Binder {
       return bind_with_months(expr, *months);
     const bool has_subject = expr.kind == ExprKind::between || expr.kind == ExprKind::simple_case;
     if (has_subject) variables_.emplace_back();
-    HW_ASSIGN(Nodes operands, bind_all(expr.args));
+    HW_ASSIGN(Nodes operands, ignores_case(expr) ? bind_without_case(expr) : bind_all(expr.args));
     if (has_subject) variables_.pop_back();
-    // ILIKE lowers both sides, which must happen under one collation.
-    if (expr.kind == ExprKind::like && std::ranges::count(expr.args[0]->names, "ILIKE") > 0 && rules_.is_postgres &&
-        operands[0]->type().collation().origin > Collation::Origin::database && expr.args[1]->args.size() == 1) {
-      HW_ASSIGN(const NodePtr pattern, bind(*expr.args[1]->args[0]));
-      const Collation collation = prevailing(operands[0]->type().collation(), pattern->type().collation());
-      HW_ASSIGN(operands[1], apply_function(*expr.args[1], {with_collation(pattern, collation)}));
-    }
+    HW_TRY(check_one_collation(expr, operands, rules_));
+    if (expr.kind == ExprKind::simple_case) collation_ = chosen_collation(expr, operands);
     if (rules_.is_postgres && expr.kind == ExprKind::subscript && is_json_text(operands[0]->type())) {
       operands[1] = postgres_conversion(operands[1], TypeKind::string, rules_.zone);
       return call_json_function("JSON_EXTRACT_PATH", expr, operands);
@@ -507,6 +511,25 @@ class Binder {
     HW_ASSIGN(const NodePtr node, build(expr, operands));
     if (expr.kind == ExprKind::lambda_variable) return node;
     return with_typed_result(inheriting(fold(node, operands), inherited), adapted);
+  }
+
+  // The parser writes ILIKE as a LIKE of two calls of LCASE.
+  bool ignores_case(const Expr& expr) const {
+    return expr.kind == ExprKind::like && rules_.orders_arrays() &&
+           std::ranges::count(expr.args[0]->names, "ILIKE") > 0 && expr.args[1]->kind == ExprKind::call &&
+           expr.args[1]->args.size() == 1;
+  }
+
+  // One collation decides about the cases of both operands.
+  SqlResult<Nodes> bind_without_case(const Expr& like) {
+    const std::array texts{like.args[0]->args[0], like.args[1]->args[0]};
+    HW_ASSIGN(Nodes operands, bind_all(texts));
+    for (std::size_t i = 0; i < operands.size(); ++i) {
+      const NodePtr text = with_derived_collation(operands[i], collation_, rules_);
+      HW_ASSIGN(const NodePtr lowered, apply_function(*like.args[i], {text}));
+      operands[i] = with_derived_collation(fold(lowered, {text}), collation_, rules_);
+    }
+    return operands;
   }
 
   SqlResult<NodePtr> bind_with_months(const Expr& expr, const Expr& months) {
@@ -810,6 +833,24 @@ SqlResult<ExprPtr> sort_expression(const ExprPtr& expr, const Scope& scope) {
       node->type().is(TypeKind::float64) && scope.rules.is_postgres && !scope.rules.has_millisecond_times;
   const bool needs_key = is_float || sort_key_node(node, scope.rules).value_or(nullptr) != node;
   return needs_key ? make_call(std::string(sort_key_function), {expr}, expr->position) : expr;
+}
+
+SqlResult<std::vector<BoundExpr>> bind_equality_keys(std::span<const Type> types, const ExpressionRules& rules) {
+  std::vector<BoundExpr> all;
+  if (!rules.orders_arrays() || std::ranges::none_of(types, has_spellings)) return all;
+  for (const Type& type : types) {
+    const NodePtr value = make_column_node(type, all.size());
+    HW_ASSIGN(const auto keys, find_comparison_keys({&type, 1}, Compared::for_equality, rules));
+    all.push_back(BoundExpr(keys ? convert_values(value, keys->type, keys->key_of) : value).as_key());
+  }
+  return all;
+}
+
+SqlResult<std::vector<BoundExpr>> bind_distinct_keys(std::span<const BoundExpr> arguments,
+                                                     const ExpressionRules& rules) {
+  std::vector<Type> types;
+  for (const BoundExpr& argument : arguments) types.push_back(argument.type());
+  return bind_equality_keys(types, rules);
 }
 
 SqlResult<Value> evaluate_as(const Expr& expr, const Type& type, const Scope& scope) {

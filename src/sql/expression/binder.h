@@ -79,6 +79,11 @@ SqlResult<BoundExpr> bind_predicate(const Expr& expr, const Scope& scope, std::s
 Type type_under_rules(const Type& type, const ExpressionRules& rules);
 // What to sort by in place of `expr`: itself, unless its type has another order than its values (comparison_keys.h).
 SqlResult<ExprPtr> sort_expression(const ExprPtr& expr, const Scope& scope);
+// For a row with these types: expressions whose values are the same for all equal rows. None if the row itself will do.
+SqlResult<std::vector<BoundExpr>> bind_equality_keys(std::span<const Type> types, const ExpressionRules& rules);
+// The same for the arguments of an aggregate with DISTINCT.
+SqlResult<std::vector<BoundExpr>> bind_distinct_keys(std::span<const BoundExpr> arguments,
+                                                     const ExpressionRules& rules);
 // Evaluates an expression without columns and coerces it to a column's type, as for INSERT VALUES.
 SqlResult<Value> evaluate_as(const Expr& expr, const Type& type, const Scope& scope = {});
 // Completes a function that has its name, parameters and result: sets `body`, `terms`, `depth` and `is_deterministic`.

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <optional>
+#include <utility>
 
 #include "common/foundation/base/utf8.h"
 #include "sql/expression/operand_groups.h"
@@ -50,7 +51,9 @@ SqlResult<std::optional<Collator>> find_collator(std::span<const Type> types, Co
   HW_ASSIGN(const Collator collator,
             open_collator(collation.name.empty() || (is_equated && !is_loose) ? byte_collation : collation.name));
   if (collator.uses_library() && rules.has_library_keys) *rules.has_library_keys = true;
-  return ignores_case && !is_loose ? collator.without_case() : collator;
+  if (!ignores_case || is_loose) return collator;
+  if (rules.has_library_keys && rules.collation.contains("-x-icu")) *rules.has_library_keys = true;
+  return collator.without_case(rules.collation);
 }
 
 NodePtr with_collation(const NodePtr& node, const Collation& collation) {
@@ -76,6 +79,38 @@ SqlResult<Collation> written_collation(const Expr& call, const Type& operand, co
     return unsupported("A collation that ignores differences needs PostgreSQL's rules, as in a materialized view.");
   HW_TRY(open_collator(name));
   return Collation{name, Collation::Origin::clause};
+}
+
+Collation chosen_collation(const Expr& expr, const Nodes& operands) {
+  Collation collation;
+  for (const std::size_t index : operand_groups(expr, operands.size()).chosen)
+    if (const Type& type = operands[index]->type(); type.contains(TypeKind::string))
+      collation = prevailing(collation, type.collation());
+  return collation;
+}
+
+SqlResult<void> check_one_collation(const Expr& expr, const Nodes& operands, const ExpressionRules& rules) {
+  const OperandIndexes group = operand_groups(expr, operands.size()).compared;
+  if (!rules.orders_arrays() || group.size() < 3 || !is_text(operands[0]->type())) return {};
+  const auto is_constant = [](const NodePtr& it) { return it->constant() != nullptr; };
+  // It gives a list of constants one type too.
+  if (expr.kind == ExprKind::in_list && std::ranges::all_of(std::span(operands).subspan(1), is_constant)) return {};
+  const auto takes_citext = [&](std::size_t index) {
+    return is_citext(operands[index]->type()) || expr.args[index]->kind == ExprKind::string_literal;
+  };
+  const Type& subject = operands[0]->type();
+  std::optional<std::pair<std::string, bool>> earlier;  // the collation, and whether the pair is of citext
+  for (const std::size_t index : std::span(group).subspan(1)) {
+    const Type& type = operands[index]->type();
+    if (!is_text(type)) continue;
+    const std::string name = prevailing(prevailing(subject.collation(), type.collation()), {rules.collation}).name;
+    if (is_mysql_collation(name)) return {};  // MySQL chooses one for all
+    const std::pair own(expr.kind == ExprKind::between || ignores_spelling(name) ? name : "",
+                        takes_citext(0) && takes_citext(index) && (is_citext(subject) || is_citext(type)));
+    if (std::exchange(earlier, own).value_or(own) != own)
+      return unsupported("These values have different collations, or only some are citext. Compare them one by one.");
+  }
+  return {};
 }
 
 SqlResult<void> fold_like_operands(Nodes& operands, const ExpressionRules& rules) {

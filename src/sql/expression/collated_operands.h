@@ -16,6 +16,11 @@ SqlResult<Collation> written_collation(const Expr& call, const Type& operand, co
 SqlResult<std::optional<Collator>> find_collator(std::span<const Type> types, Compared purpose,
                                                  const ExpressionRules& rules);
 
+// That of the results of a CASE, without its tests.
+Collation chosen_collation(const Expr& expr, const Nodes& operands);
+// BETWEEN, IN and CASE x use one key for all their operands, whereas PostgreSQL compares each pair by its own rules.
+SqlResult<void> check_one_collation(const Expr& expr, const Nodes& operands, const ExpressionRules& rules);
+
 // For the operands of LIKE, if their collation ignores differences.
 SqlResult<void> fold_like_operands(Nodes& operands, const ExpressionRules& rules);
 // UPPER, LOWER or INITCAP under a collation of ICU. Otherwise null.

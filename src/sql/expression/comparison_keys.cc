@@ -6,8 +6,10 @@
 #include <vector>
 
 #include "sql/expression/collated_operands.h"
+#include "sql/expression/intervals.h"
 #include "sql/expression/operand_groups.h"
 #include "sql/expression/operators.h"
+#include "sql/expression/typed_operands.h"
 #include "sql/types/interval_value.h"
 #include "sql/types/postgres_output.h"
 #include "sql/types/sort_keys.h"
@@ -131,6 +133,26 @@ SqlResult<NodePtr> fields_as_sort_keys(const NodePtr& node, const ExpressionRule
   });
 }
 
+// Applies a conversion of nodes to a value, or to each element of an array.
+template <class Conversion>
+NodePtr convert_scalars(const NodePtr& node, const Conversion& conversion) {
+  if (!node->type().is(TypeKind::array)) return conversion(node);
+  return convert_elements(node, conversion(make_column_node(node->type().element(), 0)));
+}
+
+NodePtr array_removal_node(const NodePtr& array, const NodePtr& keys, const NodePtr& removed_key) {
+  return make_node(array->type(), [array, keys, removed_key](EvalFrame& frame) {
+    const Value all = array->evaluate(frame), removed = removed_key->evaluate(frame);
+    EvalFrame inner{.row = {&all, 1}, .error = frame.error};
+    const Value of_all = keys->evaluate(inner);
+    if (of_all.is_null()) return Value();
+    std::vector<Value> kept;
+    for (std::size_t i = 0; i < of_all.size(); ++i)
+      if (of_all[i] != removed) kept.push_back(all[i]);
+    return frame.charge(Value::array(std::move(kept)));
+  });
+}
+
 }  // namespace
 
 FoundKeys find_comparison_keys(std::span<const Type> types, Compared purpose, const ExpressionRules& rules) {
@@ -171,6 +193,31 @@ SqlResult<void> use_comparison_keys(const Expr& expr, Nodes& operands, const Exp
   for (std::size_t i = 0; keys && i < group.size(); ++i)
     operands[group[i]] = convert_values(compared[i], keys->type, keys->key_of);
   return {};
+}
+
+SqlResult<NodePtr> use_search_keys(const Expr& call, Nodes& operands, const ExpressionRules& rules) {
+  const std::string& name = call.text;
+  const bool takes_element = name == "ARRAY_CONTAINS" || name == "ARRAY_POSITION" || name == "ARRAY_REMOVE";
+  if (!takes_element && !name.starts_with("JSONB_CONTAIN") && name != "ARRAYS_OVERLAP") return nullptr;
+  if (!rules.orders_arrays() || operands.size() != 2 || !is_plain_array(operands[0]->type()) ||
+      (takes_element ? operands[1]->type().is_nested() : !is_plain_array(operands[1]->type())))
+    return nullptr;
+  const auto scalar_at = [&](std::size_t index) { return scalar_of(operands[index]->type()); };
+  const bool is_quoted = takes_element && call.args[1]->kind == ExprKind::string_literal;
+  if (is_quoted && is_captured_type(scalar_at(0))) {
+    HW_ASSIGN(operands[1], typed_conversion(operands[1], scalar_at(0)));
+  }
+  if (is_interval_type(scalar_at(0)) && (is_quoted || is_interval_type(scalar_at(1))) && scalar_at(0) != scalar_at(1))
+    for (NodePtr& operand : operands) operand = convert_scalars(operand, to_calendar_interval);
+  const Type types[] = {scalar_at(0), scalar_at(1)};
+  HW_ASSIGN(const auto keys, find_comparison_keys(types, Compared::for_equality, rules));
+  if (!keys) return nullptr;
+  const auto key_of = [of = *keys](const NodePtr& value) { return convert_values(value, of.type, of.key_of); };
+  if (name == "ARRAY_REMOVE")
+    return array_removal_node(operands[0], convert_scalars(make_column_node(operands[0]->type(), 0), key_of),
+                              key_of(operands[1]));
+  for (NodePtr& operand : operands) operand = convert_scalars(operand, key_of);
+  return nullptr;
 }
 
 SqlResult<NodePtr> bind_keyed_choice(const Expr& call, Nodes operands, const ExpressionRules& rules) {

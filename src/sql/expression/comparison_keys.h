@@ -35,5 +35,8 @@ SqlResult<NodePtr> sort_key_node(const NodePtr& node, const ExpressionRules& rul
 SqlResult<void> use_comparison_keys(const Expr& expr, Nodes& operands, const ExpressionRules& rules);
 // GREATEST, LEAST or NULLIF. Null for other calls, and if the operands need no keys.
 SqlResult<NodePtr> bind_keyed_choice(const Expr& call, Nodes operands, const ExpressionRules& rules);
+// Replaces the operands of a search in an array by their keys. Returns the call for ARRAY_REMOVE, whose result must
+// have the values, and otherwise null.
+SqlResult<NodePtr> use_search_keys(const Expr& call, Nodes& operands, const ExpressionRules& rules);
 
 }  // namespace highwater::sql

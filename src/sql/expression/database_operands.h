@@ -6,6 +6,8 @@
 
 namespace highwater::sql {
 
+// For text or an array of it.
+NodePtr without_padding(const NodePtr& node);
 // Gives the literals that such a column is compared with its form, and restores the padding where PostgreSQL sees it.
 void adapt_database_operands(const Expr& expr, Nodes& operands, const ExpressionRules& rules);
 // Whether the expression chooses among values of one char(n), and so is one too.

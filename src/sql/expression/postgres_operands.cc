@@ -157,7 +157,8 @@ class OperandAdapter {
     for (const std::size_t index : group)
       if (!is_quoted(index) && rank_of(type_at(index)) > rank_of(common)) common = type_at(index);
     const auto has_microseconds = [&](std::size_t index) {
-      return is_quoted(index) ? microseconds_in(expr_.args[index]->text) != 0 : type_at(index).has_microseconds();
+      return is_quoted(index) ? rounded_microseconds_in(expr_.args[index]->text) != 0
+                              : type_at(index).has_microseconds();
     };
     if (common.is_temporal() && std::ranges::any_of(group, has_microseconds)) common = with_microseconds(common);
     for (const std::size_t index : group) {
@@ -194,7 +195,8 @@ class OperandAdapter {
       if (is_real(other)) HW_TRY(read_literal(index, other));
       if (expr_.text == "+" && other.is_temporal()) HW_TRY(read_literal(index, duration_type()));
       if (expr_.text == "-" && other.is_temporal())
-        HW_TRY(read_literal(index, microseconds_in(expr_.args[index]->text) != 0 ? with_microseconds(other) : other));
+        HW_TRY(read_literal(index,
+                            rounded_microseconds_in(expr_.args[index]->text) != 0 ? with_microseconds(other) : other));
       if ((expr_.text == "+" || expr_.text == "-") && is_duration(other)) HW_TRY(read_literal(index, other));
     }
     if (type_at(0).is_temporal() && type_at(1).is_temporal()) HW_TRY(unify(all_, Reals::widen));

@@ -121,9 +121,7 @@ class TypedAdapter {
   }
 
   SqlResult<Type> adapt_call() {
-    constexpr std::string_view ignoring_case[] = {"ARRAYS_OVERLAP",  "ARRAY_POSITION", "INSTR",
-                                                  "JSONB_CONTAINED", "JSONB_CONTAINS", "REPLACE",
-                                                  "SPLIT_PART",      "STRPOS",         "TRANSLATE"};
+    constexpr std::string_view ignoring_case[] = {"INSTR", "REPLACE", "SPLIT_PART", "STRPOS", "TRANSLATE"};
     const std::string& name = expr_.text;
     if (name == "ABS" || name == "MOD" || name == "BITWISE_AND") return adapt_arithmetic();
     if (name == "NULLIF") {
@@ -132,7 +130,7 @@ class TypedAdapter {
       HW_TRY(agree(all_, Use::chosen));
       return stays_small ? smallint_type() : Type();
     }
-    if (is_strict_ && is_citext(scalar_of(type_at(0))) &&
+    if (is_strict_ && is_citext(type_at(0)) &&
         (name.starts_with("REGEXP_") || std::ranges::count(ignoring_case, name) > 0))
       return unsupported(
           "The database ignores case when it searches a citext in this way. Cast it to TEXT, or use LOWER.");

@@ -9,6 +9,7 @@
 #include "serde/datetime/calendar.h"
 #include "sql/functions/scalar.h"
 #include "sql/types/database_type.h"
+#include "sql/types/microseconds.h"
 
 namespace highwater::sql {
 namespace {
@@ -22,7 +23,7 @@ enum TimeField : std::uint8_t {
   half_field,  // 1 after noon
   minute_field,
   second_field,
-  fraction_field,  // in milliseconds
+  fraction_field,  // in microseconds
   zone_hour_field,
   zone_minute_field,
   time_field_count
@@ -35,12 +36,20 @@ struct DigitPattern {
   std::int64_t least, most;
 };
 
-constexpr DigitPattern digit_patterns[] = {
-    {"YYYY", year_field, 4, 1, 9999},   {"MM", month_field, 2, 1, 12},       {"DD", day_field, 2, 1, 31},
-    {"HH24", hour_field, 2, 0, 23},     {"HH12", dial_field, 2, 1, 12},      {"HH", dial_field, 2, 1, 12},
-    {"MI", minute_field, 2, 0, 59},     {"SS", second_field, 2, 0, 59},      {"MS", fraction_field, 3, 0, 999},
-    {"US", fraction_field, 6, 0, 999},  {"FF3", fraction_field, 3, 0, 999},  {"FF6", fraction_field, 6, 0, 999},
-    {"TZH", zone_hour_field, 2, 0, 15}, {"TZM", zone_minute_field, 2, 0, 59}};
+constexpr DigitPattern digit_patterns[] = {{"YYYY", year_field, 4, 1, 9999},
+                                           {"MM", month_field, 2, 1, 12},
+                                           {"DD", day_field, 2, 1, 31},
+                                           {"HH24", hour_field, 2, 0, 23},
+                                           {"HH12", dial_field, 2, 1, 12},
+                                           {"HH", dial_field, 2, 1, 12},
+                                           {"MI", minute_field, 2, 0, 59},
+                                           {"SS", second_field, 2, 0, 59},
+                                           {"MS", fraction_field, 3, 0, 999'999},
+                                           {"US", fraction_field, 6, 0, 999'999},
+                                           {"FF3", fraction_field, 3, 0, 999'999},
+                                           {"FF6", fraction_field, 6, 0, 999'999},
+                                           {"TZH", zone_hour_field, 2, 0, 15},
+                                           {"TZM", zone_minute_field, 2, 0, 59}};
 constexpr std::string_view month_words[] = {"JANUARY", "FEBRUARY", "MARCH",     "APRIL",   "MAY",      "JUNE",
                                             "JULY",    "AUGUST",   "SEPTEMBER", "OCTOBER", "NOVEMBER", "DECEMBER"};
 
@@ -72,8 +81,9 @@ class TimeReader {
 
   std::int64_t time_of_day() const {
     const std::int64_t hour = at(hour_field) + at(dial_field) % 12 + 12 * at(half_field);
-    return ((hour * 60 + at(minute_field)) * 60 + at(second_field)) * 1000 + at(fraction_field);
+    return ((hour * 60 + at(minute_field)) * 60 + at(second_field)) * 1000 + at(fraction_field) / 1000;
   }
+  std::int64_t microseconds() const { return at(fraction_field) % 1000; }
 
   // In milliseconds.
   std::optional<std::int64_t> offset() const {
@@ -129,7 +139,7 @@ class TimeReader {
     if (count == 0 || count > std::min(present, digits.digits)) return false;
     std::string number(text_.substr(0, count));
     text_.remove_prefix(count);
-    if (digits.field == fraction_field) number.resize(3, '0');
+    if (digits.field == fraction_field) number.resize(6, '0');
     const std::int64_t value = whole_number<std::int64_t>(number).value_or(0);
     return value >= digits.least && value <= digits.most && store(digits.field, value);
   }
@@ -151,24 +161,35 @@ Value time_by_pattern(const Call& call) {
         "HH12, AM, MI, SS, MS, US, TZH and TZM");
   if (call.match.result.is(TypeKind::date)) return Value::date(*days);
   const std::int64_t local = *days * datetime::ms_per_day + reader.time_of_day();
-  return Value::timestamp(reader.offset() ? local - *reader.offset() : instant_of(local, call.match.zone));
+  const std::int64_t time = reader.offset() ? local - *reader.offset() : instant_of(local, call.match.zone);
+  return time_value((Microseconds{time} * 1000) + reader.microseconds(), call.match.result).value_or(Value());
 }
 
-SqlResult<void> type_of_read_time(SignatureMatch& match, std::span<const Argument> /*arguments*/) {
-  match.result = instant_type();
+SqlResult<void> type_of_read_time(SignatureMatch& match, std::span<const Argument> arguments) {
+  const Value* constant = arguments[1].constant;
+  const std::string pattern = constant != nullptr ? upper_case(constant->as_string()) : "US";
+  match.result = pattern.contains("US") || pattern.contains("FF6") ? with_microseconds(instant_type()) : instant_type();
+  return {};
+}
+
+SqlResult<void> type_of_made_time(SignatureMatch& match, std::span<const Argument> arguments) {
+  const Type& seconds = arguments[2].type;
+  if (seconds.is(TypeKind::float64) || seconds.scale() > 3) match.result = with_microseconds(match.result);
   return {};
 }
 
 Value time_of_parts(const Call& call) {
-  const double ms = std::round(call.number(2) * 1e6) / 1000;
+  const double microseconds = std::nearbyint(call.number(2) * 1e6);
   if (call.integer(0) < 0 || call.integer(0) > 23 || call.integer(1) < 0 || call.integer(1) > 59 ||
-      !(ms >= 0 && ms < 60'000))
+      !(microseconds >= 0 && microseconds < 60e6))
     return call.fail("The time is not valid");
-  return Value::time((call.integer(0) * 60 + call.integer(1)) * 60'000 + static_cast<std::int64_t>(ms));
+  const std::int64_t minutes = call.integer(0) * 60 + call.integer(1);
+  return time_value(minutes * 60'000'000 + static_cast<std::int64_t>(microseconds), call.match.result)
+      .value_or(Value());
 }
 
 constexpr auto from_char_table = std::to_array<ScalarFunction>({
-    {"MAKE_TIME(INTEGER, INTEGER, DOUBLE) TIME", time_of_parts},
+    {"MAKE_TIME(INTEGER, INTEGER, DOUBLE) TIME", time_of_parts, Evaluation::strict, type_of_made_time},
     {"TO_DATE(STRING, STRING) DATE", time_by_pattern},
     {"TO_TIMESTAMP(STRING, STRING) TIMESTAMP", time_by_pattern, Evaluation::strict, type_of_read_time},
 });

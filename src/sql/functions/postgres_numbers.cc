@@ -81,8 +81,8 @@ Value checked_absolute(const Call& call) {
 template <serde::Rounding rounding>
 Value rounded_numeric(const Call& call) {
   const serde::Decimal number = call[0].as_decimal();
-  const auto places =
-      std::clamp<std::int64_t>(call.integer_or(1, 0), -max_decimal_precision - 1, call.match.types[0].scale());
+  const auto places = std::clamp<std::int64_t>(call.integer_or(1, 0), -max_decimal_precision - 1,
+                                               std::max(call.match.types[0].scale(), call.match.result.scale()));
   const auto rounded = number.with_scale(static_cast<int>(places), rounding);
   return rounded ? Value::decimal(*rounded) : call.too_large();
 }

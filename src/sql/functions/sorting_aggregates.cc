@@ -44,9 +44,7 @@ class SortingAggregate final : public Aggregate {
     if (entries.empty()) return {};
     if (kind_ <= SortedResult::array) return listed(entries);
     if (!order_.empty() && order_[0].descends) std::ranges::reverse(entries);
-    if (kind_ == SortedResult::mode)
-      return (**std::ranges::max_element(entries, {}, [](const Value* entry) { return copies_of(*entry); }))[0];
-    return percentile(entries);
+    return kind_ == SortedResult::mode ? most_frequent(entries) : percentile(entries);
   }
 
  private:
@@ -148,6 +146,19 @@ class SortingAggregate final : public Aggregate {
       }
     }
     return kind_ == SortedResult::array ? Value::array(std::move(items)) : Value::string(text);
+  }
+
+  // Equal values have the same last argument, which is their sort key if there is one.
+  static Value most_frequent(const Entries& entries) {
+    const Value* best = entries[0];
+    std::int64_t most = 0, copies = 0;
+    for (std::size_t i = 0; i < entries.size(); ++i) {
+      if (i > 0 && arguments_of(*entries[i]).back() != arguments_of(*entries[i - 1]).back()) copies = 0;
+      copies += copies_of(*entries[i]);
+      if (copies > most) best = entries[i];
+      most = std::max(most, copies);
+    }
+    return (*best)[0];
   }
 
   Value percentile(const Entries& entries) const {

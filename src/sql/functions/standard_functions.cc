@@ -139,8 +139,18 @@ Value start_of_bin(const Call& call) {
   const std::int64_t size = call.integer(0);
   if (size <= 0 || size >= max_calendar_time) return call.fail("The interval is out of range");
   if (call.integer(1) < -max_calendar_time) return call.fail("The time is out of range");
-  return Value::timestamp(call.integer(1) -
-                          floor_mod(floor_mod(call.integer(1), size) - floor_mod(call.integer(2), size), size));
+  const Microseconds time = time_of(call[1]).total(), step = Microseconds{size} * 1000;
+  const Microseconds start = time - ((((time - time_of(call[2]).total()) % step) + step) % step);
+  const std::optional<Value> value = time_value(start, call.match.result);
+  return value ? *value : call.fail("The time is out of range");
+}
+
+// A bin begins at the fraction of its origin.
+SqlResult<void> type_of_bin(SignatureMatch& match, std::span<const Argument> arguments) {
+  const auto& [origin, constant, is_unit] = arguments[2];
+  if (!origin.has_microseconds() || (constant != nullptr && time_of(*constant).microseconds == 0)) return {};
+  match.result = match.types[1] = match.types[2] = with_microseconds(match.result);
+  return {};
 }
 
 Value whole_units_between(const Call& call) {
@@ -460,7 +470,7 @@ constexpr auto standard_time_table = std::to_array<ScalarFunction>({
 constexpr auto postgres_time_table = std::to_array<ScalarFunction>({
     {"DATE(TIMESTAMP) DATE", date_of_time},
     {"DATE(DATE) DATE", date_of_time},
-    {"DATE_BIN(BIGINT, TIMESTAMP, TIMESTAMP) TIMESTAMP", start_of_bin},
+    {"DATE_BIN(BIGINT, TIMESTAMP, TIMESTAMP) TIMESTAMP", start_of_bin, Evaluation::strict, type_of_bin},
     {"MAKE_DATE(INTEGER, INTEGER, INTEGER) DATE", date_of_parts},
 });
 

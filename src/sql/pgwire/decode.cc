@@ -83,7 +83,8 @@ Decoded decode_text_scalar(std::string_view text, const PgType& type, const Time
   if (type.kind == TypeKind::bytes) return decode_text_bytes(text);
   text = trimmed(text);
   if (type.category == 'D')
-    return with_written_digits(parse_postgres_time(text, scalar_type_of(type.oid), zone), microseconds_in(text), type);
+    return with_written_digits(parse_postgres_time(text, scalar_type_of(type.oid), zone),
+                               rounded_microseconds_in(text) % 1000, type);
   if (type.kind == TypeKind::boolean) return decode_text_boolean(lower_case(text));
   if (type.kind == TypeKind::decimal) return numeric_value(serde::Decimal::parse(text));
   if (text.starts_with('+') && !text.starts_with("+-")) text.remove_prefix(1);

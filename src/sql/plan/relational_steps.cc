@@ -245,6 +245,7 @@ class StepBuilder {
         // Other functions show the scale of a value.
         for (BoundExpr& argument : bound.aggregate.arguments)
           if (call->text == "COUNT") argument = argument.as_key();
+        HW_ASSIGN(bound.distinct_keys, bind_distinct_keys(bound.aggregate.arguments, context_.rules.expressions));
         bound.distinct_set = distinct_sets.try_emplace(to_sql(call->args), result.size()).first->second;
       }
       result.push_back(std::move(bound));

@@ -78,6 +78,7 @@ struct GroupCall {
   Extreme extreme = Extreme::none;
   // With DISTINCT: the first call that has it with the same arguments.
   std::optional<std::size_t> distinct_set;
+  BoundExprs distinct_keys;  // see bind_distinct_keys()
 };
 
 // A group whose key has a bound of TUMBLE or HOP is emitted once, when that window closes.

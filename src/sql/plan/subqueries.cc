@@ -11,7 +11,7 @@
 namespace highwater::sql {
 namespace {
 
-// A subquery can tell equal values of these types apart, such as 1.0 and 1 in a jsonb, or one day and 24 hours. So it
+// A subquery can tell equal values of these types apart, such as 1.0 and 1, or one day and 24 hours. So it
 // runs once for each text. Returns the name of the type, or nothing for other types.
 std::optional<TypeName> type_passed_as_text(const Type& type, const ExpressionRules& rules) {
   if (!rules.is_postgres) return std::nullopt;
@@ -19,6 +19,8 @@ std::optional<TypeName> type_passed_as_text(const Type& type, const ExpressionRu
     return type_passed_as_text(type.element(), rules).transform([](const TypeName& element) {
       return TypeName{.name = "[]", .arguments = {element}};
     });
+  if (rules.keeps_scales() && has_varying_scale(type))
+    return TypeName{.name = "NUMERIC", .parameters = {type.precision(), type.scale()}};
   if (is_json_text(type) || (is_citext(type) && !rules.has_utf16_order))
     return TypeName{.name = std::string(captured_type_name(type))};
   return is_calendar_interval(type) ? std::optional(TypeName{.name = "INTERVAL"}) : std::nullopt;
@@ -282,7 +284,9 @@ SqlResult<KeyedSubquery> SubqueryPlanner::resolve(ExprKind kind, const OuterRefe
         column = collated(column, usual_collation);
     }
     HW_ASSIGN(enclosing.domain, domain_of(result.outer, context));
-    enclosing.correlated = enclosing.domain_values = enclosing.domain->row.expressions();
+    enclosing.correlated = enclosing.domain->row.expressions();
+    enclosing.correlated.resize(result.outer.size());  // the keys of equal values may follow
+    enclosing.domain_values = enclosing.correlated;
     for (std::size_t i = 0; i < types.size(); ++i)
       if (const std::optional<TypeName>& type = types[i])
         enclosing.domain_values[i] = make_expr({.kind = ExprKind::cast,

@@ -9,6 +9,7 @@
 
 #include "serde/datetime/calendar.h"
 #include "sql/execution/relational_operators.h"
+#include "sql/types/scales.h"
 
 namespace highwater::sql {
 namespace {
@@ -132,7 +133,7 @@ class GroupTable {
       const PullCall& call = calls_[i];
       if (call.filter && !state_.test(call.filter, row)) continue;
       state_.evaluate(call.aggregate.arguments, row, arguments_);
-      if (call.is_distinct && !is_first(group.states[i])) continue;
+      if (call.is_distinct && !is_first(call, group.states[i])) continue;
       if (const Result<void> added = call.aggregate.function->add(group.states[i], arguments_); !added)
         return state_.fail(invalid(ErrorCause::bad_value, added.error().text + ".").error());
       group.added_bytes += row_bytes(arguments_);
@@ -159,11 +160,14 @@ class GroupTable {
   }
 
   // The address of a state does not change, and so identifies its group and call.
-  bool is_first(const Value& state) {
+  bool is_first(const PullCall& call, const Value& state) {
     unsign_zeros(arguments_);
+    Row keys;
+    state_.evaluate(call.distinct_keys, arguments_, keys);
+    const Row& key = keys.empty() ? arguments_ : keys;
     const auto [seen, is_new] = distinct_.try_emplace(&state);
     if (is_new) held_.add(4 * hash_entry_bytes);
-    return seen->second.insert(arguments_).second && held_.add(row_bytes(arguments_));
+    return seen->second.insert(key).second && held_.add(row_bytes(key));
   }
 
   PullState& state_;
@@ -480,7 +484,7 @@ RowSource apply_rows(RowSource input, BoundExprs arguments, std::vector<std::sha
     for (Row& stored : rows) {
       Row row = std::move(stored);
       state.evaluate(arguments, row, current);
-      if (state.is_ok() && (result.is_null() || current != previous)) {
+      if (state.is_ok() && (result.is_null() || current != previous || compare_scales(current, previous) != 0)) {
         for (std::size_t i = 0; i < values.size(); ++i) values[i]->value = current[i];
         held.change(std::exchange(result_bytes, 0), 0);
         Row items;
@@ -530,7 +534,7 @@ RowSource lateral_rows(RowSource input, BoundExprs arguments, std::vector<std::s
 
 RowSource recurse_rows(RowSource first, RowSource next, std::shared_ptr<std::vector<Row>> last,
                        RecursionOptions options) {
-  return [first = std::move(first), next = std::move(next), last = std::move(last), is_distinct = options.is_distinct](
+  return [first = std::move(first), next = std::move(next), last = std::move(last), options = std::move(options)](
              PullState& state, const RowVisitor& visit) {
     HeldBytes held(state);
     std::unordered_set<Row, RowHash> seen;
@@ -539,10 +543,14 @@ RowSource recurse_rows(RowSource first, RowSource next, std::shared_ptr<std::vec
       std::vector<Row> rows;
       std::size_t bytes = 0;
       (*input)(state, [&](RowView row) {
-        if (is_distinct && !seen.emplace(row.begin(), row.end()).second) return true;
+        if (options.is_distinct) {
+          Row key(row.begin(), row.end());
+          if (!options.keys.empty()) state.evaluate(options.keys, row, key);
+          if (!seen.insert(std::move(key)).second) return true;
+        }
         const std::size_t size = row_bytes(rows.emplace_back(row.begin(), row.end()));
         bytes += size;
-        return held.add(is_distinct ? 2 * size + hash_entry_bytes : size);
+        return held.add(options.is_distinct ? 2 * size + hash_entry_bytes : size);
       });
       held.change(std::exchange(last_bytes, bytes), 0);
       *last = std::move(rows);

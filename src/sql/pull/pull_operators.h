@@ -118,6 +118,7 @@ RowSource lateral_rows(RowSource input, BoundExprs arguments, std::vector<std::s
                        LateralSide inner);
 struct RecursionOptions {
   bool is_distinct = false;
+  BoundExprs keys = {};  // see bind_equality_keys()
 };
 // `next` reads `last`, which has the rows of the iteration before.
 RowSource recurse_rows(RowSource first, RowSource next, std::shared_ptr<std::vector<Row>> last,
@@ -127,6 +128,7 @@ struct PullCall {
   BoundAggregate aggregate;
   BoundExpr filter;  // may be empty
   bool is_distinct = false;
+  BoundExprs distinct_keys = {};  // see bind_distinct_keys()
 };
 // A row is the key and the results. Without a key there is exactly one.
 RowSource group_rows(RowSource input, BoundExprs key, std::vector<PullCall> calls);

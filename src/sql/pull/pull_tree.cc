@@ -361,9 +361,11 @@ class PullTreeBuilder {
   SqlResult<Flow> build(const RelationNode::Recursion& recursion, const RelationNode& node, const Exprs& /*used*/) {
     HW_ASSIGN(RowSource first, rows_of(*node.inputs[0], node.inputs[0]->row.expressions()));
     HW_ASSIGN(RowSource next, repeated(*node.inputs[1], node.inputs[1]->row.expressions()));
-    return Flow{
-        recurse_rows(std::move(first), std::move(next), recursion.last.rows, {.is_distinct = recursion.is_distinct}),
-        node.row};
+    std::vector<Type> types;
+    for (std::size_t i = 0; recursion.is_distinct && i < node.row.size(); ++i) types.push_back(node.row.type(i));
+    HW_ASSIGN(const BoundExprs keys, bind_equality_keys(types, context_.rules.expressions));
+    return Flow{recurse_rows(std::move(first), std::move(next), recursion.last.rows, {recursion.is_distinct, keys}),
+                node.row};
   }
 
   SqlResult<Flow> build(const RelationNode::Windows& windows, const RelationNode& node, const Exprs& used) {
@@ -386,6 +388,9 @@ class PullTreeBuilder {
       const AggregateCall parts = split_aggregate(written);
       PullCall& call = calls.emplace_back(PullCall{.is_distinct = parts.is_distinct});
       HW_ASSIGN(call.aggregate, bind_aggregate(*parts.call, context_.scope(input.row)));
+      if (parts.is_distinct) {
+        HW_ASSIGN(call.distinct_keys, bind_distinct_keys(call.aggregate.arguments, context_.rules.expressions));
+      }
       if (!parts.filter) continue;
       HW_ASSIGN(call.filter, bind_predicate(*parts.filter, context_.scope(input.row), "FILTER"));
     }

@@ -26,11 +26,6 @@ constexpr std::string_view loose_icu_suffix = "-x-icu-loose";
 constexpr std::size_t max_collation_name = 100;
 constexpr std::uint32_t replacement_character = 0xFFFD;
 
-bool is_mysql_collation(std::string_view name) {
-  return std::ranges::any_of(std::array{"_ci", "_cs", "_ks", "_w2", "_bin"},
-                             [&](const char* end) { return name.ends_with(end); });
-}
-
 bool compares_bytes(std::string_view name) {
   return name == byte_collation || name == "POSIX" || name == "ucs_basic" || name == "pg_c_utf8" ||
          name.starts_with("C.") || name.ends_with("_nopad_bin") || name.ends_with("_0900_bin");
@@ -164,6 +159,11 @@ Collation prevailing(const Collation& left, const Collation& right) {
   return right.origin > left.origin || (right.origin == left.origin && right.name.ends_with("_bin")) ? right : left;
 }
 
+bool is_mysql_collation(std::string_view name) {
+  return std::ranges::any_of(std::array{"_ci", "_cs", "_ks", "_w2", "_bin"},
+                             [&](const char* end) { return name.ends_with(end); });
+}
+
 bool ignores_spelling(std::string_view collation) {
   return !collation.empty() && !compares_bytes(collation) &&
          (collation.ends_with(loose_icu_suffix) || is_mysql_collation(collation));
@@ -257,10 +257,11 @@ Result<Collator> Collator::of_mysql(std::string_view name) {
   return collator;
 }
 
-Collator Collator::without_case() const {
+Collator Collator::without_case(std::string_view of_database) const {
   Collator collator = *this;
   collator.is_deterministic_ = false;
-  collator.fold_ = of_characters(small_letter_of);
+  collator.fold_ = case_mapping(of_database, WantedCase::lower);
+  if (!collator.fold_) collator.fold_ = of_characters(small_letter_of);
   collator.weigh_ = [exact = *this, lower = collator.fold_](std::string_view text) {
     const std::string small = lower(text);
     return exact.weights_of(small) + '\0' + small;

@@ -21,6 +21,7 @@ inline constexpr char usual_collation[] = "C.UTF-8";
 bool is_text(const Type& type);
 inline bool has_text(const Type& type) { return is_text(type.is(TypeKind::array) ? type.element() : type); }
 Collation prevailing(const Collation& left, const Collation& right);
+bool is_mysql_collation(std::string_view name);
 // Whether different strings may be equal.
 bool ignores_spelling(std::string_view collation);
 // Text whose equality depends on a collation that nothing has named.
@@ -41,8 +42,8 @@ class Collator {
 
   // Fails for a collation that this process cannot reproduce.
   static Result<Collator> open(std::string_view name);
-  // For a citext, which is compared in lower case.
-  Collator without_case() const;
+  // For a citext, which is compared in the lower case of its database's collation, whatever its own is.
+  Collator without_case(std::string_view of_database) const;
 
   // BYTES that compare_values() orders and equates as the collation does the value. That is a STRING or, under `C`,
   // BYTES.

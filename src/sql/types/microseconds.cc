@@ -3,6 +3,7 @@
 #include <fmt/core.h>
 
 #include <algorithm>
+#include <cmath>
 #include <string>
 #include <vector>
 
@@ -75,6 +76,14 @@ int microseconds_in(std::string_view text) {
   std::string fraction(text.substr(0, text.find_first_not_of("0123456789", 1)));
   fraction.resize(7, '0');
   return whole_number<int>(std::string_view(fraction).substr(4)).value_or(0);
+}
+
+int rounded_microseconds_in(std::string_view text) {
+  text.remove_prefix(std::min(text.find('.'), text.size()));
+  const std::string_view fraction = text.substr(0, text.find_first_not_of("0123456789", 1));
+  if (fraction.size() <= 7) return microseconds_in(fraction);
+  return static_cast<int>(std::nearbyint(whole_number<double>(fraction).value_or(0) * 1e6)) -
+         (1000 * whole_number<int>(fraction.substr(1, 3)).value_or(0));
 }
 
 }  // namespace highwater::sql

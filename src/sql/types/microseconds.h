@@ -54,5 +54,7 @@ std::optional<Value> precise_value(PreciseTime time, const Type& precise);
 std::optional<PreciseTime> read_precise_time(std::string_view text);
 // The fourth to sixth digits after the point in the text of a time.
 int microseconds_in(std::string_view text);
+// The same, but rounded by the later digits as in PostgreSQL, so it may be 1000.
+int rounded_microseconds_in(std::string_view text);
 
 }  // namespace highwater::sql

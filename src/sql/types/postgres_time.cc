@@ -93,7 +93,7 @@ std::optional<Value> parse_postgres_time(std::string_view text, const Type& type
   const auto time = zone_start == 0 ? 0 : datetime::parse_iso_time(trimmed(text.substr(0, zone_start)));
   if (!time || !offset || !rest.empty()) return std::nullopt;
   const auto value_at = [&](std::int64_t ms) {
-    return time_value(PreciseTime{ms, microseconds_in(text)}.total(), type);
+    return time_value(PreciseTime{ms, rounded_microseconds_in(text)}.total(), type);
   };
   if (type.is(TypeKind::time)) return text.substr(0, zone_start).contains(':') ? value_at(*time) : std::nullopt;
   if (type.is(TypeKind::date) || !days) return days.transform(Value::date);

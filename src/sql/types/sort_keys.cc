@@ -69,13 +69,22 @@ void append_json_key(std::string& out, const Json& json, const std::optional<Col
 
 }  // namespace
 
-// A label may have commas itself.
+// A label may have commas itself, which only MySQL's source escapes. Its list begins with an empty label for invalid
+// values, so a later one is the declared one.
 Result<std::string> enum_sort_key(std::string_view label, std::string_view labels) {
-  for (std::size_t at = labels.find(label); at != std::string_view::npos; at = labels.find(label, at + 1)) {
-    const std::size_t end = at + label.size();
-    if ((at == 0 || labels[at - 1] == ',') && (end == labels.size() || labels[end] == ','))
-      return fmt::format("{:08x}", at);
+  std::string written;
+  for (const char letter : label) written.append(letter == ',' && labels.contains("\\,") ? 1 : 0, '\\') += letter;
+  const auto separates = [&](std::size_t at) { return labels[at] == ',' && !labels.substr(0, at).ends_with('\\'); };
+  std::optional<std::size_t> found;
+  for (std::size_t at = labels.find(written); at != std::string_view::npos; at = labels.find(written, at + 1)) {
+    const std::size_t end = at + written.size();
+    if ((at > 0 && !separates(at - 1)) || (end < labels.size() && !separates(end))) continue;
+    if (found && !label.empty())
+      return failure(fmt::format("'{}' cannot be ordered, because another label of its enum has it beside a comma",
+                                 printable(label.substr(0, 80))));
+    found = at;
   }
+  if (found) return fmt::format("{:08x}", *found);
   return failure(fmt::format("'{}' cannot be ordered, because no change event has shown that label of its enum yet",
                              printable(label.substr(0, 80))));
 }
