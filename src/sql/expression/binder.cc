@@ -404,13 +404,25 @@ class Binder {
     }
   }
 
-  // A NULL counts as an empty array.
+  static NodePtr as_array(const NodePtr& node) {
+    if (node->type().is_nested() || node->type().is(TypeKind::null)) return node;
+    return make_node(Type::array(node->type()),
+                     [node](EvalFrame& frame) { return frame.charge(Value::array({node->evaluate(frame)})); });
+  }
+
+  // A NULL counts as an empty array. Beside an array, a quoted value is an array, and any other an element.
   SqlResult<NodePtr> concatenate_arrays(const Expr& call, const Nodes& operands) {
-    const ExprPtr pair = make_call("ARRAY_CONCAT", {call.args[0], call.args[1]}, call.position);
     if (operands.size() > max_nesting) return invalid("Too many arrays are concatenated.");
     NodePtr result = operands[0];
-    for (const NodePtr& next : std::span(operands).subspan(1)) {
-      Nodes both{result, next};
+    for (std::size_t i = 1; i < operands.size(); ++i) {
+      const ExprPtr pair =
+          make_call("ARRAY_CONCAT", {i == 1 ? call.args[0] : make_expr({}), call.args[i]}, call.position);
+      Nodes both{result, operands[i]};
+      if (result->type().is(TypeKind::array) || operands[i]->type().is(TypeKind::array)) {
+        read_quoted_array(*pair, both);
+        for (std::size_t side = 0; side < 2; ++side)
+          if (pair->args[side]->kind != ExprKind::string_literal) both[side] = as_array(both[side]);
+      }
       HW_ASSIGN(ResolvedFunction resolved, resolve_and_coerce(*pair, both, rules_));
       resolved.match.result = Type::array(resolved.match.result.element());
       const PreparedScalar function(*resolved.overload.scalar, std::move(resolved.match), {});

@@ -297,6 +297,7 @@ SqlResult<NodePtr> bind_postgres_cast(const Expr& cast, const NodePtr& operand, 
     const NodePtr number = operand->constant()->is_null() ? nullptr : number_literal(operand->constant()->as_string());
     if (number) to = Type::decimal(number->type().precision(), number->type().scale());
   }
+  if (from.is(TypeKind::bytes) && to.is(TypeKind::string)) return postgres_conversion(operand, to, zone);
   const bool is_allowed = is_duration(to) ? is_duration(from) || from.is(TypeKind::string) || from.is(TypeKind::null)
                                           : can_cast(from, to) || boolean_cast(operand, to.kind());
   if (!is_allowed) return invalid("Cannot CAST " + from.text() + " to " + (is_duration(to) ? name : to.text()) + ".");

@@ -107,8 +107,9 @@ SqlResult<OverFunction> bind_framed(const OverCall& over, const Scope& scope) {
   if (over.frame.start) bound.retract_exactly(call.text);
   const Type& type = bound.function->type();
   const bool can_remove = bound.function->can_undo() && !type.is_nested();
+  const bool is_extreme = call.text == "MIN" || call.text == "MAX";
   // Each row would otherwise add up the rest of its partition.
-  if (frame.start && !frame.end && !can_remove)
+  if (frame.start && !frame.end && !can_remove && !is_extreme)
     return unsupported(
         "For this function, a frame that ends at UNBOUNDED FOLLOWING must start at UNBOUNDED PRECEDING. Reverse the "
         "ORDER BY direction and the frame instead.",
@@ -118,7 +119,7 @@ SqlResult<OverFunction> bind_framed(const OverCall& over, const Scope& scope) {
                       .arguments = bound.arguments,
                       .aggregate = bound.function,
                       .can_remove = can_remove,
-                      .is_extreme = call.text == "MIN" || call.text == "MAX"};
+                      .is_extreme = is_extreme};
 }
 
 // The first row that is at least this far from rows[index], or with `is_past`, further.
@@ -142,7 +143,10 @@ class FunctionEvaluator {
 
   Result<void> evaluate(std::size_t first, std::size_t end) {
     if (!function_.frame.start && !function_.is_fraction()) HW_TRY(accumulate(first));
-    for (std::size_t i = first; i < end; ++i) {
+    // Frames that reach the last row only grow in this direction.
+    const bool goes_backward = function_.is_extreme && !function_.frame.end;
+    for (std::size_t done = 0; done < end - first; ++done) {
+      const std::size_t i = goes_backward ? end - 1 - done : first + done;
       HW_ASSIGN(rows_[i].results[slot_], result_of(i));
     }
     return {};
@@ -198,10 +202,11 @@ class FunctionEvaluator {
   }
 
   Result<void> slide(std::size_t start, std::size_t end) {
-    if (start >= end_ || (start != start_ && !function_.can_remove)) {
+    if (start >= end_ || (start > start_ && !function_.can_remove)) {
       state_ = function_.aggregate->initial();
       start_ = end_ = start;
     }
+    for (; start_ > start; --start_) HW_TRY(function_.aggregate->add(state_, rows_[start_ - 1].arguments[slot_]));
     for (; start_ < start; ++start_) HW_TRY(function_.aggregate->undo(state_, rows_[start_].arguments[slot_]));
     for (; end_ < end; ++end_) HW_TRY(function_.aggregate->add(state_, rows_[end_].arguments[slot_]));
     return {};

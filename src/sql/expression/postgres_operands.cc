@@ -41,7 +41,7 @@ NodePtr checked_like_pattern(const NodePtr& pattern, const std::string& escape) 
   };
   if (const Value* constant = pattern->constant(); constant != nullptr && (constant->is_null() || is_valid(*constant)))
     return pattern;
-  return make_node(TypeKind::string, [=](EvalFrame& frame) {
+  return make_node(pattern->type(), [=](EvalFrame& frame) {
     const Value value = pattern->evaluate(frame);
     return value.is_null() || is_valid(value) ? value
                                               : frame.fail("A LIKE pattern cannot end with its escape character");
@@ -108,6 +108,11 @@ class OperandAdapter {
       if (operand->type().is(TypeKind::float64)) operand = without_signed_zero(operand);
   }
 
+  void take_only_nulls_as_text(const OperandIndexes& group) {
+    if (!std::ranges::all_of(group, [&](std::size_t index) { return type_at(index).is(TypeKind::null); })) return;
+    for (const std::size_t index : group) convert_to(index, TypeKind::string);
+  }
+
   // A computed value may exceed such a type.
   void drop_system_types() {
     for (NodePtr& operand : operands_)
@@ -115,6 +120,7 @@ class OperandAdapter {
   }
 
   SqlResult<void> adapt_comparison() {
+    take_only_nulls_as_text(all_);
     OperandIndexes finite;
     for (const std::size_t index : all_)
       if (infinity_in(*expr_.args[index], type_at(index)) == 0) finite.push_back(index);
@@ -184,6 +190,7 @@ class OperandAdapter {
 
   SqlResult<DatabaseType> adapt_case() {
     const auto [tests, results] = operand_groups(expr_, all_.size());
+    take_only_nulls_as_text(results);
     HW_TRY(unify(tests, Reals::widen));
     return unify(results, Reals::prevail);
   }

@@ -129,8 +129,39 @@ constexpr auto bytes_table = std::to_array<ScalarFunction>({
     {"UUID(BYTES) STRING", [](const Call& call) { return uuid_text(call.text(0)); }},
 });
 
+constexpr const char* unknown_postgres_encoding = "The encoding must be hex or base64";
+
+Value postgres_encoded(const Call& call) {
+  constexpr std::size_t line_bytes = 57;
+  const std::string encoding = upper_case(call.text(1));
+  if (encoding == "HEX") return Value::string(encode_hex(call.text(0)));
+  if (encoding != "BASE64") return call.fail(unknown_postgres_encoding);
+  std::string out;
+  for (std::size_t at = 0; at < call.text(0).size(); at += line_bytes) {
+    const std::string_view line = call.text(0).substr(at, line_bytes);
+    out.append(crypto::encode_base64(line)).append(line.size() == line_bytes ? "\n" : "");
+  }
+  return Value::string(out);
+}
+
+Value postgres_decoded(const Call& call) {
+  const std::string encoding = upper_case(call.text(1));
+  if (encoding != "HEX" && encoding != "BASE64") return call.fail(unknown_postgres_encoding);
+  if (encoding == "HEX" && call.text(0).find_first_of("xX") != std::string_view::npos)
+    return call.fail("Expected pairs of hexadecimal digits");
+  return to_bytes(call);
+}
+
+constexpr auto bytes_override_table = std::to_array<ScalarFunction>({
+    {"DECODE(STRING, STRING) BYTES", postgres_decoded},
+    {"ENCODE(BYTES, STRING) STRING", postgres_encoded},
+    {"LENGTH(BYTES) INTEGER", [](const Call& call) { return wrap_integer(TypeKind::integer, call.text(0).size()); }},
+    {"MD5(BYTES) STRING", md5_hex},
+});
+
 }  // namespace
 
 ScalarFunctions bytes_functions() { return bytes_table; }
+ScalarFunctions bytes_overrides() { return bytes_override_table; }
 
 }  // namespace highwater::sql

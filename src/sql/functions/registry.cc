@@ -62,9 +62,9 @@ const std::map<std::string_view, FunctionEntry>& postgres_overrides() {
   static const auto entries = [] {
     std::map<std::string_view, FunctionEntry> all;
     for (const ScalarFunctions functions :
-         {numeric_overrides(), text_overrides(), regex_overrides(), match_overrides(), time_overrides(),
-          to_char_overrides(), conditional_overrides(), array_overrides(), from_char_overrides(), interval_overrides(),
-          json_overrides(), jsonb_overrides()})
+         {numeric_overrides(), text_overrides(), bytes_overrides(), regex_overrides(), match_overrides(),
+          time_overrides(), to_char_overrides(), conditional_overrides(), array_overrides(), from_char_overrides(),
+          interval_overrides(), json_overrides(), jsonb_overrides()})
       for (const ScalarFunction& function : functions)
         all[function_name(function.signature)].overloads.push_back({function.signature, &function});
     return all;

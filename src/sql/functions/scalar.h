@@ -100,6 +100,7 @@ ScalarFunctions to_char_functions();
 // Under PostgreSQL's rules, these come before the others of their name.
 ScalarFunctions numeric_overrides();
 ScalarFunctions text_overrides();
+ScalarFunctions bytes_overrides();
 ScalarFunctions regex_overrides();
 ScalarFunctions match_overrides();
 ScalarFunctions time_overrides();

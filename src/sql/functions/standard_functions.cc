@@ -288,19 +288,28 @@ std::optional<serde::Decimal> exact_part(const Call& call, TimePart part) {
   return part == TimePart::second ? Decimal(rest, 3) : Decimal(rest / time_part_lengths[index]);
 }
 
+// The digits of a second that MILLISECONDS and MICROSECONDS stand for, or 0.
+int subsecond_digits(const Value* part) {
+  const std::string name = part != nullptr && !part->is_null() ? upper_case(part->as_string()) : "";
+  if (name == "MILLISECONDS" || name == "MILLISECOND") return 3;
+  return name == "MICROSECONDS" || name == "MICROSECOND" ? 6 : 0;
+}
+
 Value postgres_part(const Call& call) {
-  const std::optional<TimePart> part = find_time_part(call.text(0), TimePart::epoch);
+  const int digits = subsecond_digits(&call[0]);
+  const std::optional<TimePart> part = digits > 0 ? TimePart::second : find_time_part(call.text(0), TimePart::epoch);
   if (!part) return call.fail(time_part_choices(TimePart::epoch));
   const bool is_exact = call.match.result.is(TypeKind::decimal);
   if (is_exact && call.match.types[1].is(TypeKind::date) && *part < TimePart::day)
     return call.fail("Cannot extract a part of the time of day from a DATE value");
   const bool has_calendar = is_calendar_interval(call.match.types[1]);
   if (has_calendar && !interval_of(call[1])) return call.fail(interval_out_of_range);
-  const std::optional<serde::Decimal> number = exact_part(call, *part);
+  std::optional<serde::Decimal> number = exact_part(call, *part);
   if (!number && has_calendar) return call.fail("An interval has no part " + upper_case(call.text(0)));
   if (!number && call.match.types[1].is(TypeKind::time))
     return call.fail("Cannot extract a part of the date from a TIME value");
   if (!number) return call.fail("The part of an interval must be SECOND, MINUTE, HOUR, DAY or EPOCH");
+  if (digits > 0) number = serde::Decimal(std::int64_t{std::llround(number->to_double() * 1e6)}, 6 - digits);
   return is_exact ? Value::decimal(*number) : Value::float64(number->to_double());
 }
 
@@ -332,20 +341,23 @@ Value part_of_age(const Call& call) {
 }
 
 SqlResult<void> type_of_part(SignatureMatch& match, std::span<const Argument> arguments) {
-  HW_TRY(check_time_part<TimePart::epoch>(match, arguments));
+  const int digits = subsecond_digits(arguments[0].constant);
+  if (digits == 0) HW_TRY(check_time_part<TimePart::epoch>(match, arguments));
   if (!match.result.is(TypeKind::float64)) {
     const Value* name = arguments[0].constant;
     const auto part =
         name != nullptr && !name->is_null() ? find_time_part(name->as_string(), TimePart::epoch) : std::nullopt;
     const bool has_fraction =
         !part || ((part == TimePart::second || part == TimePart::epoch) && !match.types[1].is(TypeKind::date));
-    match.result = has_fraction ? Type::decimal(22, 6) : Type::decimal(16, 0);
+    match.result = has_fraction ? Type::decimal(22, 6 - digits) : Type::decimal(16, 0);
   }
   return keep_argument_types(match, arguments);
 }
 
 // Below a day, an instant keeps its offset.
 Value truncated_time(const Call& call) {
+  if (subsecond_digits(&call[0]) == 3 && call.match.types[1].is(TypeKind::timestamp))
+    return Value::timestamp(time_of(call[1]).milliseconds);
   const std::optional<TimePart> unit = find_time_part(call.text(0), TimePart::year);
   if (!unit) return call.fail(time_part_choices(TimePart::year));
   const std::int64_t local = local_time_of(call, 1);
@@ -361,6 +373,7 @@ Value truncated_time(const Call& call) {
 SqlResult<void> type_of_truncated(SignatureMatch& match, std::span<const Argument> arguments) {
   HW_TRY(keep_argument_types(match, arguments));
   match.result = match.types[1].is(TypeKind::date) ? instant_type() : with_milliseconds(match.types[1]);
+  if (subsecond_digits(arguments[0].constant) == 3) return {};
   return check_time_part<TimePart::year>(match, arguments);
 }
 

@@ -325,6 +325,9 @@ class Translator {
     return (find_element(type) != nullptr ? find_element(type)->oid : type) == oids::interval;
   }
 
+  // ARRAY[...] after ELSE gives the column its name, which a cast does not.
+  bool would_name_case(Oid type) const { return is_query_ && previous_.is("else") && find_element(type) != nullptr; }
+
   // Drivers that write values into the statement use casts that the engine lacks or reads differently.
   PgResult<std::string> string_literal() {
     const PgToken& token = in_.take();
@@ -338,7 +341,7 @@ class Translator {
     if (trimmed(out_.text).ends_with("->") || trimmed(out_.text).ends_with("->>")) in_.accept_all({"::", "text"});
     const std::size_t after = in_.position();
     if (const std::optional<Oid> type = take_cast();
-        type && type != oids::text && !has_objects(*type) && !has_intervals(*type)) {
+        type && type != oids::text && !has_objects(*type) && !has_intervals(*type) && !would_name_case(*type)) {
       const PgResult<Value> value = decode_value(token.value, *type, Format::text, zone_);
       if (value) return ' ' + operand_text({*type, *value}, true);
       if (!Type(kind_of(*type)).is_temporal()) return std::unexpected(value.error());

@@ -87,6 +87,10 @@ SqlResult<std::vector<Type>> union_types(const std::vector<BoundQuery>& branches
       if (has_only_literals[i] && is_enum(own)) types[i] = own;
       if (!own.is(TypeKind::null))
         has_only_literals[i] = is_quoted && (has_only_literals[i] || types[i].is(TypeKind::null));
+      if (context.rules.expressions.is_postgres) {
+        if (own.is(TypeKind::date) && types[i].is(TypeKind::timestamp)) own = types[i];
+        if (types[i].is(TypeKind::date) && own.is(TypeKind::timestamp)) types[i] = own;
+      }
       unify_union_precision(types[i], own);
       unify_union_precision(own, types[i]);
       const std::optional<Type> common = common_type(types[i], own);
