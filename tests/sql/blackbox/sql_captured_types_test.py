@@ -63,14 +63,15 @@ VIEWS = {
               "SELECT n FROM sizes ORDER BY size"),
     "members": ("SELECT key, COUNT(value) AS n FROM tickets, jsonb_each(attrs) GROUP BY key", "SELECT * FROM members ORDER BY key")}
 
-HOSTS = r"""CREATE EXTENSION citext; CREATE TYPE "RunStatus" AS ENUM ('new', 'done');
+HOSTS = r"""CREATE EXTENSION citext; CREATE TYPE "RunStatus" AS ENUM ('new', 'done'); CREATE TYPE reply AS ENUM ('no,thanks', 'yes', '', 'no');
 CREATE TABLE hosts (id int PRIMARY KEY, mail citext, ip inet, net cidr, words tsvector, span numrange, price money, status "RunStatus", token uuid,
                     doc jsonb, wait interval, waits interval[], tokens uuid[]);
 INSERT INTO hosts VALUES
   (1, 'Ann@x', '10.0.0.9', '10.0.0.9', $$'it''s':1A,2 'a\\b c' fat$$, '[1,5]', 1.25, 'done', md5('1')::uuid, '{"a": 1.0}', '1 mon -1 day 0.000001 s',
    '{36 hours,NULL}', ARRAY[md5('1')::uuid]),
   (2, 'ann@X', '9.0.0.1/8', '9.0.0.0/8', '', 'empty', 2, 'new', md5('2')::uuid, 'null', '0', '{}', '{}'),
-  (3, 'Bo', '::1', '::/0', NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL)"""
+  (3, 'Bo', '::1', '::/0', NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL);
+ALTER TABLE hosts ADD reply reply, ADD codes char(3)[] DEFAULT '{a}'; UPDATE hosts SET reply = ('{"",yes,"no,thanks"}'::reply[])[id]"""
 OF_HOSTS = [
     "SELECT id FROM hosts WHERE mail = 'ANN@X' AND mail LIKE 'a%' AND mail::text <> 'ann@X'",
     "SELECT id, COUNT(*) OVER (PARTITION BY mail), LOWER(mail) FROM hosts ORDER BY mail, id",
@@ -80,9 +81,18 @@ OF_HOSTS = [
     "SELECT words, COUNT(*) FROM hosts GROUP BY id ORDER BY id",
     "SELECT SUM(price)::numeric / 2 > 1 FROM hosts",
     """SELECT id, COALESCE(tokens, '{}'::uuid[]) FROM hosts WHERE status > 'new'::"RunStatus" OR status = ANY('{new}'::text[]::"RunStatus"[]) ORDER BY id""",
-    "SELECT waits, waits[1] AS one, (SELECT COUNT(*) FROM hosts b WHERE b.waits < a.waits) FROM hosts a ORDER BY waits"]
+    "SELECT waits, waits[1] AS one, (SELECT COUNT(*) FROM hosts b WHERE b.waits < a.waits) FROM hosts a ORDER BY waits",
+    "SELECT ARRAY[mail] @> '{ANN@x}', ARRAY[mail] && '{bO}', array_position(ARRAY[mail], 'bo'), array_remove(ARRAY[mail, NULL], 'ANN@X')::text, "
+    """waits @> '{"1 day 12:00"}', array_position(waits, '1 day 12:00'), ARRAY[doc] <@ ARRAY['{"a": 1}'::jsonb] FROM hosts ORDER BY id""",
+    "SELECT cardinality(array_agg(DISTINCT mail)), lower(mode() WITHIN GROUP (ORDER BY mail DESC)), 'É'::citext = 'é' FROM hosts",
+    "SELECT mode() WITHIN GROUP (ORDER BY id / 3), lower(mode() WITHIN GROUP (ORDER BY mail)) FROM hosts",
+    "SELECT SUM(DISTINCT d) = '25 hours', mode() WITHIN GROUP (ORDER BY d) = '1 day' FROM (VALUES (interval '1 day'), ('24 hours'), ('1 hour')) v (d)",
+    "WITH RECURSIVE r (x) AS (SELECT mail FROM hosts UNION SELECT upper(x)::citext FROM r) SELECT COUNT(*) FROM r",
+    "SELECT id FROM hosts ORDER BY reply, id",
+    "SELECT codes::text, 'a ' = ANY(codes), codes = '{\"a  \"}' FROM hosts ORDER BY id"]
 REFUSED = {"words > 'a'": "cast it to TEXT", "span = '[1,5.0]'": "cast it to TEXT", "span @> '3'": "cast it to TEXT", "(price + price) / 3 > 1": "Cast it to NUMERIC",
-           "mail ~ 'ann'": "ignores case", "token = status": "UUID and RunStatus have no common type", "ip = 'a'": "to INET"}
+           "mail ~ 'ann'": "ignores case", "token = status": "UUID and RunStatus have no common type", "ip = 'a'": "to INET",
+           "reply < 'no'": "beside a comma", "mail IN ('BO', ip::text)": "one by one"}
 KEPT = "SELECT id, mail, ip, net, words, status, token, doc, wait, waits, tokens FROM {}"
 
 
@@ -171,7 +181,10 @@ class OtherTypes(ComparedTest):
         self.assertEqual(self.binary_copy(self.ours, binary), self.binary_copy(self.theirs, binary))
         self.ksql("CREATE TABLE mails AS SELECT mail, COUNT(*) AS n FROM hosts GROUP BY mail;")
         self.assert_rows("SELECT n FROM mails WHERE mail = 'ANN@X';", [[2]])
-        reads = []
+        spellings = "SELECT cardinality(array_agg(DISTINCT mail)) AS n, length(string_agg(DISTINCT mail::text, '')) AS exact FROM hosts"
+        self.database.run(f"CREATE VIEW spellings AS {spellings}")
+        self.ours.query(f"CREATE MATERIALIZED VIEW spellings AS {spellings}")
+        reads = ["SELECT * FROM spellings"]
         for name in "JSON", "AVRO", "PROTOBUF":
             # The second view reads the topic of the first.
             for view, select in {f"{name}_1": KEPT.format("hosts"), f"{name}_2": KEPT.format(f"{name}_1") + " WHERE status IS DISTINCT FROM 'new'::\"RunStatus\""}.items():
@@ -179,6 +192,9 @@ class OtherTypes(ComparedTest):
                 self.ours.query(f"CREATE MATERIALIZED VIEW {view} WITH (value_format='{name}') AS {select}")
                 reads.append(KEPT.format(view) + " ORDER BY ip")
         self.await_equal(reads)
+        for id_ in 1, 2:
+            self.database.run(f"DELETE FROM hosts WHERE id = {id_}")
+            self.await_equal(reads[:1])
 
 
 @needs_psql

@@ -102,6 +102,10 @@ class OfPostgresql(CollationsTest):
         self.fill("LOCALE_PROVIDER icu ICU_LOCALE 'en'")
         queries = for_columns(QUERIES + OF_POSTGRESQL, "usual", "bytes", "swedish") + for_columns(QUERIES, "loose")
         queries.append("""SELECT UPPER(usual) AS a, LOWER(UPPER(swedish)) AS b, INITCAP(usual || '''s') AS c, UPPER(usual COLLATE "tr-x-icu") AS d FROM t""")
+        queries += ["SELECT id FROM t WHERE bytes ILIKE 'ÉM%' OR bytes ILIKE 'ä%'", "SELECT id FROM t WHERE CASE bytes WHEN 'a' THEN NULL ELSE usual END < 'B'",
+                    "SELECT id FROM t WHERE ARRAY[loose] @> ARRAY['EMILE']", "SELECT cardinality(array_agg(DISTINCT loose)) AS n FROM t",
+                    "SELECT id FROM t WHERE usual::text ILIKE 'É%' OR usual ILIKE '%a' COLLATE \"C\""]
+        self.assertIn("one by one", self.failure("SELECT id FROM t WHERE 'b' BETWEEN usual AND bytes"))
         queries.append("SELECT UPPER(bytes) AS a, INITCAP(bytes) AS b, (bytes ILIKE 'ÉMILE')::int AS c, (bytes ILIKE 'éMILE')::int AS d FROM t")
         self.compare_under_changes(queries, for_columns(QUERIES[3:9], "loose") + for_columns(QUERIES[3:6] + OF_POSTGRESQL[:1], "swedish"), self.ask, self.change)
         self.assertEqual(self.rows("SELECT usual FROM t WHERE usual > 'adams' ORDER BY usual LIMIT 1;"),

@@ -25,7 +25,8 @@ QUERIES = [
     "SELECT SUM(CASE WHEN id = 1 THEN fee::numeric(9, 2) ELSE 0 END) AS a, MAX(fee) FILTER (WHERE id < 3 AND (id = 2 OR fee > 12.5)) AS b, "
     "SUM(DISTINCT fee + id) AS c, array_agg(fee ORDER BY id) AS d, var_pop(fee) AS e FROM t WHERE id <> 4",
     "SELECT * FROM t", "SELECT code, MIN(code) AS a, json_agg(code) AS b, concat(code, '|') AS c, COALESCE(code, NULL) AS d FROM t GROUP BY code",
-    "SELECT id, upper(code || 'é') AS a, initcap('éa b' || code) AS b FROM t WHERE label IS NOT NULL"]
+    "SELECT id, upper(code || 'é') AS a, initcap('éa b' || code) AS b FROM t WHERE label IS NOT NULL",
+    "SELECT id, (SELECT SUM(a.fee + b.id) FROM t b) AS a, round(fee::numeric(9, 2), id) AS b FROM t a"]
 # Views of views, and what they stand for.
 ABOVE = {"SELECT COUNT(*) AS n FROM v0 WHERE fee = 12.5": "SELECT COUNT(*) FROM t WHERE fee = 12.5",
          "SELECT id, fee || ' EUR' AS a, c FROM v0": "SELECT id, fee || ' EUR', fee / 3 FROM t",

@@ -18,6 +18,11 @@ QUERIES = [
     "SELECT ('2024-10-26'::timestamptz + i * interval '1 day')::date FROM generate_series(0, 2) i",
     "SELECT '2024-04-02'::timestamptz - i * interval '1 day', '2024-01-31'::timestamptz + i * interval '1 month' FROM generate_series(0, 3) i",
     "SELECT date_bin('15 minutes', timestamptz '2024-10-27 02:44+01', timestamptz '2001-01-01'), date_bin('36 hours', DATE '2024-10-27', TIMESTAMP '2024-01-01')",
+    "SELECT date_bin('1 minute', t - interval '1 microsecond', t), make_time(1, 2, 3.000004), to_timestamp('2024 000123', 'YYYY US') "
+    "FROM (SELECT timestamp '2024-01-01 00:00:00.000002' AS t) s",
+    "SELECT '2024-01-01 23:59:59.9999999'::timestamp, '2024-01-01 00:00:00.123456789'::timestamptz, timestamp '2024-01-01' < '2024-01-01 00:00:00.0000009'",
+    "SELECT t::timestamp(3), t::timestamp(4), t::timestamptz(5), to_timestamp(1700000000.1234565) "
+    "FROM (VALUES (timestamp '1969-12-31 23:59:59.9995'), ('2024-01-01 00:00:00.000055')) v (t)",
     f"SELECT generate_series({DAYS}, interval '1 day')::date",
     f"SELECT generate_series({DAYS}, '24 hours')",
     f"SELECT g FROM generate_series({DAYS}, make_interval(days => 1, hours => 12)) g",
