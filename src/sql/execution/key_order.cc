@@ -37,8 +37,9 @@ void append_item(std::string& out, const Value& item) {
 
 // All that a sort key may depend on.
 void append_type_facts(std::string& out, const Type& type, const ExpressionRules& rules) {
-  const std::string collation = is_json_text(type) ? rules.collation : effective_collation(type, rules);
+  const std::string collation = effective_collation(type, rules);
   out += fmt::format("; {} {} {}", type.text(), database_type_name(type.database_type()), collation);
+  if (is_citext(type)) out += rules.collation + collation_library_versions();  // for its lower case
   for (const Type::Field& field : type.fields()) append_type_facts(out, field.type, rules);
   if (collation.empty() || collation == byte_collation) return;
   out += collation_library_versions();

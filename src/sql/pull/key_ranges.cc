@@ -61,7 +61,7 @@ class RangeFinder {
   bool shares_order(std::size_t column) const {
     const Type& type = keys_[column].type;
     const std::string own = has_utf16_order(column) ? byte_collation : effective_collation(type, scope_.rules);
-    if (order_.collation(column) != own || is_mysql_enum(type)) return false;
+    if (order_.collation(column) != own) return false;
     if (scope_.rules.is_postgres) return true;
     if (type.is(TypeKind::string)) return is_usual_text(type) && !ignores_spelling(own);
     return !type.is(TypeKind::bytes) && !type.is(TypeKind::float64) && !type.is_nested();

@@ -7,6 +7,7 @@
 #include <map>
 #include <random>
 
+#include "sql/execution/keyed_state.h"
 #include "sql/plan/layout.h"
 #include "sql/plan/rules.h"
 #include "sql/pull/pull_plan.h"
@@ -56,6 +57,10 @@ Query parsed_key_query(const std::string& text, const std::string& zone) {
   Query query = *statement->query;
   query.session_zone = zone;
   return query;
+}
+
+std::string hex_of_key(std::string_view bytes) {
+  return fmt::format("{:02x}", fmt::join(std::vector<unsigned char>(bytes.begin(), bytes.end()), ""));
 }
 
 // A table T whose key columns A and B have random values and NULL.
@@ -211,8 +216,18 @@ TEST_CASE("the bytes of an order do not change under its name") {
   std::string bytes;
   order.append(&key, bytes);
   CHECK(order.name() == "1; INTEGER  ; STRING  C; ARRAY<STRING>  C; STRING  C; DOUBLE  ");
-  CHECK(fmt::format("{:02x}", fmt::join(std::vector<unsigned char>(bytes.begin(), bytes.end()), "")) ==
-        "007ffffffffffffffe00c3a90000003130303631213200000100");
+  CHECK(hex_of_key(bytes) == "007ffffffffffffffe00c3a90000003130303631213200000100");
+  // If this fails, raise key_order_version. The weights of collations are left out, since the name covers them.
+  std::string all, digest;
+  for (unsigned seed = 0; seed < std::size(key_samples); ++seed) {
+    KeySampleTable sample(seed);
+    const Type type = sample.table->columns[0].type.with_collation({});
+    const KeyOrder of_type({.columns = {{"A", type, ColumnRole::key}}});
+    sample.random.seed(seed);
+    for (int count = 0; count < 20; ++count) of_type.append_column(0, *sample.constant(0).constant(), all);
+  }
+  append_digest(digest, all);
+  CHECK(hex_of_key(digest) == "3887a377f244e9b7f7cbdfb8ad726e1f");
 }
 
 }  // namespace
