@@ -87,8 +87,9 @@ std::optional<Source> with_new_types(const Source& table, const Columns& sampled
     const Column& column = table.columns[i];
     const auto now = std::ranges::find(sampled, column.name, &Column::name);
     if (now == sampled.end()) continue;
-    const bool has_new_labels = has_labels(column.type) && has_labels(now->type) &&
-                                !orders_all_labels(column.type, now->type.database_type().labels);
+    const Type &known = scalar_of(column.type), &shown = scalar_of(now->type);
+    const bool has_new_labels =
+        has_labels(known) && has_labels(shown) && !orders_all_labels(known, shown.database_type().labels);
     // The store of a SOURCE TABLE has its columns' types.
     const bool has_new_type = has_new_labels || (!table.read_only && is_finer(column.type, now->type));
     const Collation& collation = (now->type.collation().name.empty() ? column : *now).type.collation();

@@ -40,7 +40,7 @@ DatabaseType padding_of(const Type& type) {
 }
 
 bool has_other_labels(const Type& before, const Type& after) {
-  return has_labels(after) && before.database_type() != after.database_type();
+  return has_labels(scalar_of(after)) && scalar_of(before).database_type() != scalar_of(after).database_type();
 }
 
 // A sum has 38 digits whatever its scale, and does not use the first ones. A rebuild replaces the stored rows.
@@ -150,7 +150,7 @@ bool orders_by_earlier_labels(const Plan& plan, const Source& current) {
            const Column* now = current.find(column.name);
            // The plan may also have ordered it as text.
            return now != nullptr && has_other_labels(column.type, now->type) &&
-                  (*has_ordered || !has_labels(column.type));
+                  (*has_ordered || !has_labels(scalar_of(column.type)));
          });
 }
 

@@ -7,9 +7,13 @@
 
 #include "sql/engine/captured_types.h"
 #include "sql/engine/compatibility.h"
+#include "sql/syntax/lexer.h"
 #include "sql/syntax/parser.h"
+#include "sql/types/array_text.h"
 #include "sql/types/collation.h"
+#include "sql/types/database_type.h"
 #include "sql/types/microseconds.h"
+#include "sql/types/sort_keys.h"
 
 namespace highwater::sql {
 namespace {
@@ -67,6 +71,23 @@ std::string loss_remedy() {
   return fmt::format(" To compute it from the remaining records, first SET '{}' = 'true';", accept_loss_property);
 }
 
+// A literal of the statement, or an element of one, that only the earlier enum has as a label.
+std::optional<std::string> lost_label(std::string_view statement, const Type& before, const Type& now) {
+  const std::string& earlier = scalar_of(before).database_type().labels;
+  const std::string& present = scalar_of(now).database_type().labels;
+  if (earlier.empty() || present.empty() || earlier == present) return std::nullopt;
+  Lexer lexer(statement);
+  for (Token token = lexer.next(); token.kind != TokenKind::end; token = lexer.next()) {
+    if (token.kind != TokenKind::string) continue;
+    std::vector<Value> named = split_array_text(token.unquoted()).value_or(std::vector<Value>());
+    named.push_back(Value::string(token.unquoted()));
+    for (const Value& label : named)
+      if (!label.is_null() && enum_sort_key(label.as_string(), earlier) && !enum_sort_key(label.as_string(), present))
+        return std::string(label.as_string());
+  }
+  return std::nullopt;
+}
+
 }  // namespace
 
 Properties with_default_start(Properties properties, const Source& target) {
@@ -108,7 +129,22 @@ SqlResult<std::string> choose_rebuild_starts(const PersistentQuery& running, con
   return lost;
 }
 
+std::string find_lost_label(const PersistentQuery& query, const Engine& engine) {
+  for (const auto& [alias, source] : query.plan->analysis.sources) {
+    const SourcePtr current = engine.latest_source(source->name);
+    if (!current || current == source) continue;
+    for (const Column& column : source->columns) {
+      const Column* now = current->find(column.name);
+      if (const auto label = now != nullptr ? lost_label(query.statement, column.type, now->type) : std::nullopt)
+        return fmt::format("{} of {}.{}", quote_string(*label), quote_identifier(source->name),
+                           quote_identifier(column.name));
+    }
+  }
+  return {};
+}
+
 std::string find_widened_input(const PersistentQuery& query, const Engine& engine) {
+  if (!find_lost_label(query, engine).empty()) return {};
   for (const auto& [alias, source] : query.plan->analysis.sources) {
     const SourcePtr current = engine.latest_source(source->name);
     if (!current || current == source) continue;
@@ -208,7 +244,9 @@ Catalog Engine::catalog_for(const Command& command) const {
           before != nullptr &&
           (is_finer(before->type, now->type) ? keeps_precision
                                              : command.renews && !follows_type(*query.plan, before->type, now->type));
-      Type& type = source->columns.emplace_back(stays ? *before : *now).type;
+      const bool keeps_label =
+          command.renews && before != nullptr && lost_label(query.statement, before->type, now->type);
+      Type& type = source->columns.emplace_back(stays || keeps_label ? *before : *now).type;
       Collation collation = (keeps_precision && before != nullptr ? before : now)->type.collation();
       if (keeps_precision && before == nullptr && collation.origin == Collation::Origin::database)
         collation.name = default_collation(read->columns);

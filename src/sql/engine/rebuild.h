@@ -30,5 +30,8 @@ std::string find_inexact_input(const PersistentQuery& query, const Engine& engin
 
 // Whether a rebuild repairs a query whose keys have moved.
 SqlResult<void> check_added_partitions(const PersistentQuery& query, Environment& environment);
+// A label of an enum that the statement names, and that the database has renamed or removed since, as "'a' of T.C". Or
+// nothing. Such a query is not renewed, because it would then mean other rows.
+std::string find_lost_label(const PersistentQuery& query, const Engine& engine);
 
 }  // namespace highwater::sql

@@ -69,8 +69,9 @@ std::string list_text(const Value& array, Oid element) {
 std::string constant_text(const Value& value, Oid oid) {
   const Type type = engine_type(oid, value);
   const std::string name = oid == oids::timestamptz ? "TIMESTAMPTZ" : oid == oids::float4 ? "REAL" : type.text();
-  if (value.is_null())
-    return fmt::format("CAST(NULL AS {})", oid == oids::json || oid == oids::jsonb ? type_text(oid) : name);
+  // The engine reads such text, or refuses it.
+  const bool is_read = oid == oids::json || oid == oids::jsonb || (has_binary_text(oid) && oid != oids::uuid);
+  if (value.is_null()) return fmt::format("CAST(NULL AS {})", is_read ? type_text(oid) : name);
   if (const PgType* element = find_element(oid)) {
     if (value.size() > 0) return fmt::format("ARRAY[{}]", list_text(value, element->oid));
     return fmt::format("FILTER(ARRAY[{}], X => FALSE)", constant_text({}, element->oid));  // ARRAY[] has no type
@@ -78,7 +79,7 @@ std::string constant_text(const Value& value, Oid oid) {
   const bool is_text = value.type() == serde::Type::string;  // also a timestamp with microseconds
   const std::string text = quote_string(is_text ? std::string(value.as_string())
                                                 : value_text(value, type) + (oid == oids::timestamptz ? "Z" : ""));
-  if (oid == oids::json || oid == oids::jsonb) return fmt::format("CAST({} AS {})", text, type_text(oid));
+  if (is_read) return fmt::format("CAST({} AS {})", text, type_text(oid));
   if (type.is(TypeKind::string)) return fmt::format("({})", text);
   if (type.is(TypeKind::bytes)) return fmt::format("TO_BYTES({}, 'base64')", text);
   return fmt::format("CAST({} AS {})", text, name);
@@ -446,8 +447,7 @@ class Translator {
   std::string operand_text(const Constant& constant, bool has_cast) const {
     const std::string text = constant_text(constant.value, constant.type);
     const bool is_compared = is_in_list_ || previous_.is_any({"=", "<>", "!="});
-    const bool keeps_type = constant.type == oids::uuid || constant.type == oids::inet || constant.type == oids::cidr ||
-                            (constant.type == oids::int2 && has_cast);
+    const bool keeps_type = constant.type == oids::uuid || (constant.type == oids::int2 && has_cast);
     return keeps_type && !is_compared ? fmt::format("CAST({} AS {})", text, type_text(constant.type)) : text;
   }
 

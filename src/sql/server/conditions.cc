@@ -11,9 +11,11 @@
 #include "serde/cdc/capture_status.h"
 #include "serde/datetime/calendar.h"
 #include "sql/engine/compatibility.h"
+#include "sql/engine/rebuild.h"
 #include "sql/formats/change_event_format.h"
 #include "sql/plan/generated_columns.h"
 #include "sql/plan/name_scope.h"
+#include "sql/types/sort_keys.h"
 
 namespace highwater::sql {
 namespace {
@@ -222,6 +224,15 @@ void AnswerCheck::add_faults(const PersistentQuery& query, const Faults& faults,
       continue;
     }
     const std::string_view cause(fault.text.data(), fault.text.find_last_not_of('.') + 1);
+    if (cause.contains(unplaced_label)) {
+      found.push_back(
+          {Finding::Kind::partial,
+           fmt::format("Query {} has to order a label that its enum does not have yet. Some seconds after "
+                       "ALTER TYPE has added one, the query is rebuilt. Otherwise check the labels that it names.",
+                       query.id),
+           Finding::Wait::helps});
+      continue;
+    }
     const bool has_cause = !fault.text.empty() && session_.rights().to_read(*query.plan).has_value();
     found.push_back({Finding::Kind::wrong, fmt::format("Query {} {}{}{}{}. {}", query.id, fault_predicate(fault, input),
                                                        fault.place, has_cause ? ": " : "", has_cause ? cause : "",
@@ -302,6 +313,16 @@ void AnswerCheck::add_lost_columns(const Source& table, const PersistentQuery* r
   }
 }
 
+void AnswerCheck::add_lost_label(const PersistentQuery& query, Findings& found) const {
+  const std::string label = find_lost_label(query, session_.engine());
+  if (label.empty()) return;
+  const bool is_named = session_.rights().to_describe(query) && session_.rights().to_read(*query.plan);
+  found.push_back(
+      {Finding::Kind::wrong,
+       fmt::format("{} names {}, which the database has renamed or removed. Replace it by one with the present label.",
+                   subject(query), is_named ? "the label " + label : "a label")});
+}
+
 void AnswerCheck::add_trouble(const Source& input, Findings& found) const {
   using enum Finding::Kind;
   if (input.derived) return found.push_back({old, "An upstream query was terminated."});
@@ -329,6 +350,7 @@ AnswerCheck::Findings AnswerCheck::find() {
     QueryHealth health = backend.queries.health(*query);
     FaultsPtr faults = backend.answers.faults_of(*query, health, *session_.state);
     for (const AliasedSource& read : query->plan->analysis.sources) add_gaps(*read.source, query, faults.get(), found);
+    add_lost_label(*query, found);
     states.emplace_back(std::move(health), std::move(faults));
   }
   if (!since_) since_ = io::read_monotonic();

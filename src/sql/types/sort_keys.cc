@@ -85,8 +85,7 @@ Result<std::string> enum_sort_key(std::string_view label, std::string_view label
     found = at;
   }
   if (found) return fmt::format("{:08x}", *found);
-  return failure(fmt::format("'{}' cannot be ordered, because no change event has shown that label of its enum yet",
-                             printable(label.substr(0, 80))));
+  return failure(fmt::format("'{}' {}", printable(label.substr(0, 80)), unplaced_label));
 }
 
 Result<std::string> json_sort_key(std::string_view text, const Type& type, const std::optional<Collator>& collator) {
