@@ -464,7 +464,7 @@ class Binder {
     HW_ASSIGN(Nodes operands, bind_all(call.args));
     for (std::size_t i = 0; i < operands.size(); ++i) {
       const auto& [name, type] = function.parameters[i];
-      operands[i] = without_calendar(operands[i]);
+      operands[i] = has_own_padding(operands[i]->type()) ? without_padding(operands[i]) : without_calendar(operands[i]);
       HW_ASSIGN(const NodePtr assigned,
                 assign_to(operands[i], type, "Argument " + quote_identifier(name) + " of " + function.name,
                           call.args[i]->position));
@@ -913,6 +913,8 @@ SqlResult<BoundAggregate> bind_aggregate(const Expr& call, const Scope& scope) {
   for (const ExprPtr& argument : full.args) {
     HW_ASSIGN(operands.emplace_back(), binder.bind_result(*argument));
   }
+  if (full.text == "STRING_AGG" && has_own_padding(operands[0]->type()))
+    operands[0] = retyped(without_padding(operands[0]), {});
   const bool interpolates_intervals =
       full.text == "PERCENTILE_CONT" && !scope.rules.has_millisecond_times && is_calendar_interval(operands[0]->type());
   if (interpolates_intervals) operands[0] = bind_interval_cast(interval_length_cast, operands[0]);

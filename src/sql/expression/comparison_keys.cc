@@ -10,7 +10,9 @@
 #include "sql/expression/operand_groups.h"
 #include "sql/expression/operators.h"
 #include "sql/expression/typed_operands.h"
+#include "sql/types/database_type.h"
 #include "sql/types/interval_value.h"
+#include "sql/types/padding.h"
 #include "sql/types/postgres_output.h"
 #include "sql/types/sort_keys.h"
 
@@ -95,8 +97,11 @@ FoundKeys array_keys(std::span<const Type> types, const Type& type, Compared pur
 
 FoundKeys text_keys(std::span<const Type> types, const Type& type, Compared purpose, const ExpressionRules& rules) {
   HW_ASSIGN(const std::optional<Collator> found, find_collator(types, purpose, rules));
-  if (!found) return std::nullopt;
-  return ComparisonKeys{TypeKind::bytes, [collator = *found](const Value& text) { return collator.key_of(text); },
+  const bool trims = std::ranges::any_of(types, has_own_padding);
+  const auto trimmed = [trims](const Value& text) { return trims ? canonical_value(text, own_padding()) : text; };
+  if (!found) return trims ? std::optional(ComparisonKeys{TypeKind::string, trimmed}) : std::nullopt;
+  return ComparisonKeys{TypeKind::bytes,
+                        [trimmed, collator = *found](const Value& text) { return collator.key_of(trimmed(text)); },
                         [collator = *found](const Value& text) { return collator.keyed(text); },
                         [kind = type.kind()](const Value& keyed) { return Collator::value_in(keyed, kind); }};
 }

@@ -119,7 +119,7 @@ Oid oid_of(const Type& type) {
 }
 
 std::int32_t modifier_of(const Type& type) {
-  if (const auto length = type.database_type().length; has_padding(type) && length > 0)
+  if (const auto length = type.database_type().length; has_padding(type) && length > 0 && length != mixed_lengths)
     return static_cast<std::int32_t>(length) + 4;
   const Type& scalar = type.is(TypeKind::array) ? type.element() : type;
   return scalar.is(TypeKind::decimal) && !has_varying_scale(scalar) && !is_calendar_interval(scalar)

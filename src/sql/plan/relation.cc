@@ -166,6 +166,13 @@ SqlResult<BoundExpr> RelationContext::bind(const ExprPtr& expr, const RelationNo
   HW_ASSIGN(BoundExpr bound, bind_expression(*expr, scope(input.row)));
   const Expr* call = input.changes && !rules.keeps_record_keys ? varying_call(*expr, input, catalog) : nullptr;
   if (call == nullptr) return bound;
+  if (call->text == "NOW")
+    return invalid(
+        "NOW cannot be used on a table here, nor can CURRENT_DATE or AGE of one time, because a stored row is not "
+        "computed again as time passes. "
+        "Select the column, and compute this when you read the result. In WHERE, compare a value with the clock alone, "
+        "as in born + INTERVAL '18 years' > CURRENT_DATE.",
+        call->position);
   return invalid(fmt::format("{} cannot be used on a table here, because its result can differ between calls, and a "
                              "changed row must be retracted with its original values.",
                              call->text),
@@ -193,6 +200,7 @@ Layout with_union_types(const Layout& branch, const RelationNode& all) {
     const std::optional<Slot> common = all.row.find(*branch.expr(i));
     const bool is_captured =
         common && (is_captured_type(common->type) || is_captured_type(branch.type(i)) || has_padding(branch.type(i)) ||
+                   has_padding(common->type) ||
                    (has_text(common->type) && common->type.collation() != branch.type(i).collation()));
     row.add(branch.expr(i), is_captured ? common->type : branch.type(i));
     has_captured = has_captured || is_captured;

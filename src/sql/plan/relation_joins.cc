@@ -9,6 +9,7 @@
 #include "sql/plan/standard_relations.h"
 #include "sql/types/collation.h"
 #include "sql/types/database_type.h"
+#include "sql/types/padding.h"
 #include "sql/types/planner_casts.h"
 
 namespace highwater::sql {
@@ -428,6 +429,8 @@ class JoinBuilder {
         const auto instant = std::make_shared<TypeName>(TypeName{.name = "TIMESTAMP WITH TIME ZONE"});
         other = make_expr({.kind = ExprKind::cast, .args = {other}, .type = instant, .position = other->position});
       }
+      if (has_own_padding(left.type())) join_.left[i] = cast_by_name(join_.left[i], "TEXT");
+      if (has_own_padding(right.type())) join_.right[i] = cast_by_name(join_.right[i], "TEXT");
       use_equality_keys(i, left.type(), right.type());
       if (left.type().has_form_of(right.type())) continue;
       const auto type = common_type(left.type(), right.type());

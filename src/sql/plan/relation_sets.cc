@@ -6,6 +6,7 @@
 
 #include "sql/plan/event_time.h"
 #include "sql/plan/standard_relations.h"
+#include "sql/types/collation.h"
 #include "sql/types/database_type.h"
 #include "sql/types/padding.h"
 #include "sql/types/planner_casts.h"
@@ -34,6 +35,11 @@ Type with_common_database_type(const Type& common, const Type& first, const Type
 }
 
 SqlResult<ExprPtr> in_union_type(const ExprPtr& expr, const Type& own, const Type& type, const Rules& rules) {
+  if (has_own_padding(own) && !has_own_padding(type)) return cast_by_name(expr, "TEXT");
+  // A choice between a char(n) and a literal has that type.
+  if (has_own_padding(type) && is_padded_text(own) && !has_own_padding(own))
+    return make_operator(ExprKind::searched_case, {make_literal(ExprKind::boolean_literal, "true"), expr,
+                                                   make_literal(ExprKind::string_literal, "")});
   if (rules.expressions.keeps_scales() && has_varying_scale(type.is(TypeKind::array) ? type.element() : type))
     return own == type && contains_varying_scale(own) ? expr : cast_to_numeric(expr, type);
   if (is_cidr(own) && own != type && is_address(type)) return cast_by_name(expr, "INET");
@@ -71,6 +77,7 @@ void unify_union_precision(Type& precise, Type& other) {
 SqlResult<std::vector<Type>> union_types(const std::vector<BoundQuery>& branches, const RelationContext& context) {
   std::vector<Type> types(branches[0].analysis.columns.size());
   std::vector<bool> has_only_literals(types.size());
+  std::vector<Type> first_types(types.size());  // but for those of literals
   for (const BoundQuery& branch : branches) {
     const std::vector<ResultColumn>& columns = branch.analysis.columns;
     if (columns.size() != types.size()) {
@@ -83,6 +90,7 @@ SqlResult<std::vector<Type>> union_types(const std::vector<BoundQuery>& branches
       Type own = bound.type();
       // A quoted label takes the enum of the other branches.
       const bool is_quoted = columns[i].expr->kind == ExprKind::string_literal;
+      if (!is_quoted && first_types[i].is(TypeKind::null)) first_types[i] = own;
       if (is_quoted && is_enum(types[i])) own = types[i];
       if (has_only_literals[i] && is_enum(own)) types[i] = own;
       if (!own.is(TypeKind::null))
@@ -104,6 +112,10 @@ SqlResult<std::vector<Type>> union_types(const std::vector<BoundQuery>& branches
       if (context.rules.expressions.keeps_scales()) types[i] = holding_scales(holding_scales(types[i], earlier), own);
     }
   }
+  for (std::size_t i = 0; i < types.size(); ++i)
+    if (context.rules.expressions.is_postgres && !context.rules.layout.has_utf16_order &&
+        is_padded_text(first_types[i]) && is_text(types[i]) && types[i].database_type() == DatabaseType())
+      types[i] = types[i].with_database_type(own_padding());
   for (Type& type : types)
     if (type.is(TypeKind::null) && is_postgres_pull(context)) type = TypeKind::string;
   return types;
@@ -230,7 +242,8 @@ SqlResult<BoundQuery> unite(const std::vector<BoundQuery>& written, const Relati
   if (!context.rules.expressions.has_text_types) {
     const Layout first = std::exchange(node.row, {});
     for (std::size_t i = 0; i < names.size(); ++i)
-      node.row.add(names[i], is_captured_type(types[i]) || is_captured_type(first.type(i)) || has_padding(first.type(i))
+      node.row.add(names[i], is_captured_type(types[i]) || is_captured_type(first.type(i)) ||
+                                     has_padding(first.type(i)) || has_padding(types[i])
                                  ? types[i]
                                  : first.type(i).with_collation(types[i].collation()));
   }

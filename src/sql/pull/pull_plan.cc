@@ -12,6 +12,7 @@
 #include "sql/types/collation.h"
 #include "sql/types/conversion.h"
 #include "sql/types/database_type.h"
+#include "sql/types/padding.h"
 #include "sql/types/planner_casts.h"
 #include "sql/types/scales.h"
 
@@ -36,7 +37,8 @@ Value as_key_value(const Expr& expr, const Type& key, const ExpressionRules& rul
       bind_constant(is_precise_time(key) ? *cast_to_time_type(make_expr(expr), key) : expr, rules);
   if (!bound || bound->constant()->is_null()) return {};
   const Type& type = bound->type();
-  const bool is_exact = type.collation().origin == Collation::Origin::clause && is_text(key) && !is_citext(key);
+  const bool is_exact =
+      type.collation().origin == Collation::Origin::clause && is_text(key) && !is_citext(key) && !has_own_padding(key);
   // Equal values may have different texts or parts.
   if ((has_spellings(key) && !is_exact) || has_spellings(type) || is_interval_text(key) || is_address(key)) return {};
   if (rules.is_postgres) {

@@ -17,6 +17,7 @@
 #include "common/foundation/base/utf8.h"
 #include "sql/types/interval_value.h"
 #include "sql/types/libc_weights.h"
+#include "sql/types/padding.h"
 
 namespace highwater::sql {
 namespace {
@@ -179,7 +180,7 @@ bool has_spellings(const Type& type) {
   const Type& scalar = scalar_of(type);
   if (is_mysql_enum(scalar)) return false;
   return is_json_text(scalar) || is_calendar_interval(scalar) || is_citext(scalar) || lacks_collation(scalar) ||
-         (is_text(scalar) && ignores_spelling(scalar.collation().name));
+         has_own_padding(scalar) || (is_text(scalar) && ignores_spelling(scalar.collation().name));
 }
 
 std::string collation_library_versions() {

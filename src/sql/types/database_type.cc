@@ -8,6 +8,7 @@
 
 #include "common/foundation/base/text.h"
 #include "common/foundation/base/whole_number.h"
+#include "sql/types/padding.h"
 
 namespace highwater::sql {
 namespace {
@@ -58,6 +59,7 @@ std::string_view name_among(std::span<const NamedKind> names, DatabaseType::Kind
 }  // namespace
 
 DatabaseType parse_database_type(std::string_view name) {
+  if (name == "char(mixed)") return own_padding();
   if (constexpr std::string_view opening = "char("; name.starts_with(opening) && name.ends_with(')')) {
     const auto length = whole_number<std::uint32_t>(name.substr(opening.size(), name.size() - opening.size() - 1));
     return {DatabaseType::Kind::padded, std::min(length.value_or(0), max_padded_length)};
@@ -74,6 +76,7 @@ DatabaseType parse_database_type(std::string_view name) {
 }
 
 std::string database_type_name(const DatabaseType& type) {
+  if (type == own_padding()) return "char(mixed)";
   if (type.kind == DatabaseType::Kind::padded) return fmt::format("char({})", type.length);
   return fmt::format("{}{}{}{}", type.name.empty() ? name_among(database_type_names, type.kind) : named_enum_prefix,
                      type.name, type.labels.empty() ? "" : labels_prefix, type.labels);

@@ -11,7 +11,7 @@ bool has_padding(const Type& type) {
 }
 
 Value with_padding(Value value, const Type& type) {
-  if (value.is_null() || !has_padding(type)) return value;
+  if (value.is_null() || !has_padding(type) || type.database_type() == own_padding()) return value;
   if (value.type() == serde::Type::string) {
     const std::size_t length = type.database_type().length;
     std::string text(value.as_string());

@@ -26,11 +26,16 @@ QUERIES = [
     "SUM(DISTINCT fee + id) AS c, array_agg(fee ORDER BY id) AS d, var_pop(fee) AS e FROM t WHERE id <> 4",
     "SELECT * FROM t", "SELECT code, MIN(code) AS a, json_agg(code) AS b, concat(code, '|') AS c, COALESCE(code, NULL) AS d FROM t GROUP BY code",
     "SELECT id, upper(code || 'é') AS a, initcap('éa b' || code) AS b FROM t WHERE label IS NOT NULL",
-    "SELECT id, (SELECT SUM(a.fee + b.id) FROM t b) AS a, round(fee::numeric(9, 2), id) AS b FROM t a"]
+    "SELECT id, (SELECT SUM(a.fee + b.id) FROM t b) AS a, round(fee::numeric(9, 2), id) AS b FROM t a",
+    "SELECT id, COALESCE(code, '?') AS a, CASE WHEN id = 1 THEN 'DE' WHEN id = 2 THEN 'long ' ELSE code END AS b, COALESCE(code, '?') || '|' AS c, "
+    "COALESCE(id::text, code) AS d FROM t WHERE COALESCE(code, 'DE') IN ('DE', 'é')",
+    "SELECT COALESCE(code, '?') AS k, COUNT(*) AS n, COUNT(DISTINCT CASE WHEN id = 1 THEN 'DE' ELSE code END) AS d FROM t GROUP BY 1",
+    "SELECT id, code FROM t UNION ALL SELECT -id, tag FROM t UNION ALL SELECT 0, 'x' FROM t WHERE id = 2",
+    "SELECT COUNT(*) AS n FROM (SELECT code FROM t UNION SELECT tag FROM t) u JOIN t USING (code)"]
 # Views of views, and what they stand for.
 ABOVE = {"SELECT COUNT(*) AS n FROM v0 WHERE fee = 12.5": "SELECT COUNT(*) FROM t WHERE fee = 12.5",
          "SELECT id, fee || ' EUR' AS a, c FROM v0": "SELECT id, fee || ' EUR', fee / 3 FROM t",
-         "SELECT k || '' AS a, n FROM v15": QUERIES[15]}
+         "SELECT k || '' AS a, n FROM v15": QUERIES[15], "SELECT k, length(k) AS n FROM v23 WHERE k = 'DE'": "SELECT 'DE ', 2"}
 NAMED = ("SELECT CAST(1 AS int), CAST(id + 1 AS bigint), '1'::int, 'a'::varchar, ''::bytea, 'a'::varchar(2), DATE '2024-02-29', INTERVAL '1 day', "
          "CAST(id AS text), trim(code), substring(code FROM 1), position('a' IN code), CASE WHEN true THEN 1 ELSE CAST(2 AS int) END, '1'::int + 1 FROM t")
 CHANGES = ["UPDATE t SET fee = 12.500 WHERE id = 1; INSERT INTO t VALUES (6, 0.0)", "UPDATE t SET fee = 7.00 WHERE id = 3; DELETE FROM t WHERE id = 1"]
@@ -40,7 +45,8 @@ CHANGES = ["UPDATE t SET fee = 12.500 WHERE id = 1; INSERT INTO t VALUES (6, 0.0
 class Scales(AnswersTest):
     def test_pull_queries_and_views_under_changes(self) -> None:
         database = self.enterContext(Postgres())
-        database.run("""CREATE TABLE t (id int PRIMARY KEY, fee numeric, label text GENERATED ALWAYS AS (code || fee::text) STORED, code char(3));
+        database.run("""CREATE TABLE t (id int PRIMARY KEY, fee numeric, label text GENERATED ALWAYS AS (code || fee::text) STORED, code char(3),
+                            tag char(5) DEFAULT 'DE');
             INSERT INTO t (id, fee, code) VALUES (1, 12.50, 'DE'), (2, 12.5, 'DE'), (3, 7.0, 'é'), (4, 0.001, NULL), (5, NULL, '');
             CREATE TABLE words (id int PRIMARY KEY, body text, found tsvector GENERATED ALWAYS AS (to_tsvector('simple', body)) STORED);
             INSERT INTO words VALUES (1, 'a')""")
