@@ -79,6 +79,7 @@ OF_HOSTS = [
     "SELECT a.id FROM hosts a JOIN hosts b ON a.ip = b.net WHERE b.net = '10.0.0.9'",
     "SELECT (SELECT words FROM hosts b WHERE b.mail = a.mail AND b.id > a.id) FROM hosts a ORDER BY id",
     "SELECT words, COUNT(*) FROM hosts GROUP BY id ORDER BY id",
+    "SELECT id, '{9.0.0.1/32}'::inet[] AS list FROM hosts WHERE ARRAY[ip] < '{10.0.0.1}'::inet[]",
     "SELECT SUM(price)::numeric / 2 > 1 FROM hosts",
     """SELECT id, COALESCE(tokens, '{}'::uuid[]) FROM hosts WHERE status > 'new'::"RunStatus" OR status = ANY('{new}'::text[]::"RunStatus"[]) ORDER BY id""",
     "SELECT waits, waits[1] AS one, (SELECT COUNT(*) FROM hosts b WHERE b.waits < a.waits) FROM hosts a ORDER BY waits",
@@ -87,12 +88,13 @@ OF_HOSTS = [
     "SELECT cardinality(array_agg(DISTINCT mail)), lower(mode() WITHIN GROUP (ORDER BY mail DESC)), 'É'::citext = 'é' FROM hosts",
     "SELECT mode() WITHIN GROUP (ORDER BY id / 3), lower(mode() WITHIN GROUP (ORDER BY mail)) FROM hosts",
     "SELECT SUM(DISTINCT d) = '25 hours', mode() WITHIN GROUP (ORDER BY d) = '1 day' FROM (VALUES (interval '1 day'), ('24 hours'), ('1 hour')) v (d)",
+    "SELECT id, mail LIKE upper(mail), CASE WHEN id = 1 THEN ARRAY[id] ELSE '{2}'::int[] END FROM hosts",
     "WITH RECURSIVE r (x) AS (SELECT mail FROM hosts UNION SELECT upper(x)::citext FROM r) SELECT COUNT(*) FROM r",
     "SELECT id FROM hosts ORDER BY reply, id",
     "SELECT codes::text, 'a ' = ANY(codes), codes = '{\"a  \"}' FROM hosts ORDER BY id"]
 REFUSED = {"words > 'a'": "cast it to TEXT", "span = '[1,5.0]'": "cast it to TEXT", "span @> '3'": "cast it to TEXT", "(price + price) / 3 > 1": "Cast it to NUMERIC",
            "mail ~ 'ann'": "ignores case", "token = status": "UUID and RunStatus have no common type", "ip = 'a'": "to INET",
-           "reply < 'no'": "beside a comma", "mail IN ('BO', ip::text)": "one by one"}
+           "reply < 'no'": "beside a comma", "mail IN ('BO', ip::text)": "one by one", "'b a'::tsvector IS NULL": "TSVECTOR"}
 KEPT = "SELECT id, mail, ip, net, words, status, token, doc, wait, waits, tokens FROM {}"
 
 
@@ -173,7 +175,9 @@ class OtherTypes(ComparedTest):
         self.ours, self.theirs = Client(self, self.port), Client(self, self.database.port, user=USER, password=PASSWORD)
         for query in OF_HOSTS:
             with self.subTest(query):
-                self.assertEqual((self.answer(query), self.ours.notices), (self.expected(query), []))
+                self.assertEqual(self.answer(query), self.expected(query))
+                # The connector may still be catching up.
+                eventually("no warning", lambda query=query: self.answer(query) and not self.ours.notices)
         for condition, error in REFUSED.items():
             with self.subTest(condition):
                 self.assertIn(error, self.answer(f"SELECT id FROM hosts WHERE {condition}"))
@@ -192,6 +196,10 @@ class OtherTypes(ComparedTest):
                 self.ours.query(f"CREATE MATERIALIZED VIEW {view} WITH (value_format='{name}') AS {select}")
                 reads.append(KEPT.format(view) + " ORDER BY ip")
         self.await_equal(reads)
+        self.database.run("""ALTER TYPE "RunStatus" RENAME VALUE 'new' TO 'fresh'; UPDATE hosts SET id = id""")
+        eventually("the refusal", lambda: "the label 'new' of JSON_1.STATUS, which the database has renamed" in self.answer("SELECT status FROM json_2"))
+        self.ours.query(f"CREATE OR REPLACE MATERIALIZED VIEW json_2 AS {KEPT.format('json_1')} WHERE status IS DISTINCT FROM 'fresh'")
+        self.await_equal(reads[:3])
         for id_ in 1, 2:
             self.database.run(f"DELETE FROM hosts WHERE id = {id_}")
             self.await_equal(reads[:1])
