@@ -764,6 +764,13 @@ AggregatePtr replaced_aggregate(std::string_view name, std::span<const Type> inp
 SqlResult<std::optional<ComparisonKeys>> use_sort_keys(std::string_view name, Nodes& operands,
                                                        const ExpressionRules& rules) {
   if (operands.size() > 1 && sorts_its_values(name) && operands.back()->type().is(TypeKind::structure)) {
+    if (name == "MODE" && rules.orders_arrays() && has_spellings(operands[0]->type()) &&
+        operands.back()->type().fields().size() == 1) {
+      const Type::Field direction = operands.back()->type().fields()[0];
+      operands.back() =
+          map_values(operands[0], Type::structure({direction, {"KEY", operands[0]->type()}}),
+                     [](EvalFrame&, const Value& value) { return Value::structure({Value::boolean(true), value}); });
+    }
     HW_ASSIGN(operands.back(), sort_key_node(operands.back(), rules));
   }
   if (operands.empty() || (name != "MIN" && name != "MAX" && name != "MODE" && name != "PERCENTILE_DISC"))

@@ -6,6 +6,7 @@
 #include "common/foundation/base/whole_number.h"
 #include "serde/datetime/calendar.h"
 #include "sql/expression/intervals.h"
+#include "sql/expression/operand_groups.h"
 #include "sql/expression/operators.h"
 #include "sql/expression/time_precision.h"
 #include "sql/expression/typed_operands.h"
@@ -146,6 +147,22 @@ std::optional<Value> read_postgres_text(const Value& value, const Type& to, cons
   return is_real(to) ? number.and_then(narrowed_to_real) : number.transform(Value::float64);
 }
 
+// PostgreSQL counts from the year 2000, and rounds halves away from there.
+Microseconds half_step(Microseconds time, int step, const Type& type) {
+  return (step / 2) - (type.is(TypeKind::timestamp) && time < 946'684'800'000'000 ? 1 : 0);
+}
+
+// For a written precision between milliseconds and microseconds.
+NodePtr rounded_time_node(const NodePtr& time, const TypeName& name) {
+  const Type type = time->type();
+  const std::int64_t digits = name.parameters.empty() ? 6 : name.parameters[0];
+  if (!type.has_microseconds() || (digits != 4 && digits != 5)) return time;
+  return map_values(time, type, [type, step = digits == 4 ? 100 : 10](EvalFrame&, const Value& value) {
+    const Microseconds later = value.as_int() + half_step(value.as_int(), step, type);
+    return time_value(later - (((later % step) + step) % step), type).value_or(value);
+  });
+}
+
 std::optional<Value> converted_time(const Value& value, const Type& from, const Type& to, const TimeZone& zone) {
   auto [time, microseconds] = time_of(value);
   if (is_instant(to) && (from.is(TypeKind::date) || is_local_time(from))) time = instant_of(time, zone);
@@ -155,7 +172,8 @@ std::optional<Value> converted_time(const Value& value, const Type& from, const 
     return date ? std::optional(std::move(*date)) : std::nullopt;
   }
   if (to.is(TypeKind::time) && !from.is(TypeKind::time)) time = datetime::floor_mod(time, datetime::ms_per_day);
-  return time_value(PreciseTime{time, microseconds}.total() + (to.has_microseconds() ? 0 : 500), to);
+  const Microseconds exact = PreciseTime{time, microseconds}.total();
+  return time_value(exact + (to.has_microseconds() ? 0 : half_step(exact, 1000, to)), to);
 }
 
 std::optional<Value> converted_number(Value value, const Type& from, const Type& to) {
@@ -304,7 +322,7 @@ SqlResult<NodePtr> bind_postgres_cast(const Expr& cast, const NodePtr& operand, 
   if (to.is(TypeKind::string) && !from.is(TypeKind::string) &&
       (from.is(TypeKind::boolean) || (name == "STRING" && (cast.text.empty() || from.is_nested()))))
     return make_conversion(operand, to, Conversion::cast);
-  const NodePtr node = postgres_conversion(operand, to, zone);
+  const NodePtr node = rounded_time_node(postgres_conversion(operand, to, zone), *cast.type);
   return name == "SMALLINT" && to.is(TypeKind::integer) ? checked_smallint(node) : node;
 }
 

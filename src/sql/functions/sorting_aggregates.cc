@@ -148,12 +148,14 @@ class SortingAggregate final : public Aggregate {
     return kind_ == SortedResult::array ? Value::array(std::move(items)) : Value::string(text);
   }
 
-  // Equal values have the same last argument, which is their sort key if there is one.
-  static Value most_frequent(const Entries& entries) {
+  // Where different values may be equal, the ordering has their key after the direction.
+  bool compare_equal(const Value& left, const Value& right) const { return order_.size() > 1 && left[1] == right[1]; }
+
+  Value most_frequent(const Entries& entries) const {
     const Value* best = entries[0];
     std::int64_t most = 0, copies = 0;
     for (std::size_t i = 0; i < entries.size(); ++i) {
-      if (i > 0 && arguments_of(*entries[i]).back() != arguments_of(*entries[i - 1]).back()) copies = 0;
+      if (i > 0 && !compare_equal(*entries[i], *entries[i - 1])) copies = 0;
       copies += copies_of(*entries[i]);
       if (copies > most) best = entries[i];
       most = std::max(most, copies);

@@ -162,9 +162,11 @@ Value whole_units_between(const Call& call) {
 
 Value timestamp_of_seconds(const Call& call) {
   const bool is_fine = call.match.result.has_microseconds();
-  const double time = std::round(call.number(0) * (is_fine ? 1e6 : 1e3));
-  if (!std::isfinite(time) || std::abs(time) >= 0x1p63) return call.fail("The time is out of range");
-  return Value::integer(is_fine ? serde::Type::int64 : serde::Type::timestamp, static_cast<std::int64_t>(time));
+  constexpr std::int64_t year_2000 = 946'684'800;  // PostgreSQL rounds the distance from there
+  const double time = is_fine ? std::nearbyint((call.number(0) - year_2000) * 1e6) : std::round(call.number(0) * 1e3);
+  if (!(std::abs(time) < (is_fine ? 9.22e18 : 0x1p63))) return call.fail("The time is out of range");
+  const auto whole = static_cast<std::int64_t>(time);
+  return is_fine ? Value::int64(whole + (year_2000 * 1'000'000)) : Value::timestamp(whole);
 }
 
 Value timestamp_of_text(const Call& call) {
