@@ -418,7 +418,10 @@ class Binder {
       const ExprPtr pair =
           make_call("ARRAY_CONCAT", {i == 1 ? call.args[0] : make_expr({}), call.args[i]}, call.position);
       Nodes both{result, operands[i]};
-      if (result->type().is(TypeKind::array) || operands[i]->type().is(TypeKind::array)) {
+      // ARRAY_CONCAT would widen a real, where PostgreSQL narrows the other number.
+      const auto has_real = [](const NodePtr& it) { return is_real(scalar_of(it->type())); };
+      if ((both[0]->type().is(TypeKind::array) || both[1]->type().is(TypeKind::array)) &&
+          std::ranges::none_of(both, has_real)) {
         read_quoted_array(*pair, both);
         for (std::size_t side = 0; side < 2; ++side)
           if (pair->args[side]->kind != ExprKind::string_literal) both[side] = as_array(both[side]);

@@ -1,6 +1,7 @@
 #include <openssl/evp.h>
 #include <openssl/rand.h>
 
+#include <algorithm>
 #include <array>
 #include <bit>
 #include <charconv>
@@ -149,6 +150,9 @@ Value postgres_decoded(const Call& call) {
   if (encoding != "HEX" && encoding != "BASE64") return call.fail(unknown_postgres_encoding);
   if (encoding == "HEX" && call.text(0).find_first_of("xX") != std::string_view::npos)
     return call.fail("Expected pairs of hexadecimal digits");
+  const auto is_digit = [](char c) { return c != '\r' && c != '\n'; };
+  if (encoding == "BASE64" && std::ranges::count_if(call.text(0), is_digit) % 4 != 0)
+    return call.fail("The text is not base64");
   return to_bytes(call);
 }
 
