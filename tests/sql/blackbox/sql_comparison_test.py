@@ -224,6 +224,11 @@ def special_forms() -> Iterator[list[str]]:
     yield cases_of("({} & {})", "int", "bigint")
     for name in ("hex", "base64", "escape"):
         yield cases_of(f"encode({{}}, '{name}')", "bytea")
+        yield cases_of(f"decode({{}}, '{name}')", "text")
+    yield [f"encode(decode(repeat('61', {size}), 'hex'), 'base64')" for size in (56, 57, 130)]
+    yield ["(NULL = NULL)", "CASE WHEN true THEN NULL END", "(ARRAY[1] || '{2}')"]
+    for name in ("int", "text"):
+        yield cases_of("({} || {})", name, f"{name}[]") + cases_of("({} || {})", f"{name}[]", name)
 
 
 def captured_forms() -> Iterator[list[str]]:

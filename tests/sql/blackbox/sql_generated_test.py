@@ -7,7 +7,7 @@ from tests.sql.generated.run import GeneratedQueries, Options
 from tests.sql.support.postgres_port import needs_psql
 
 # Lower it when a refusal goes.
-MAX_REFUSED_SHARE = 0.056
+MAX_REFUSED_SHARE = 0.005
 
 
 @needs_psql

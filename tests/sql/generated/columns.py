@@ -84,6 +84,10 @@ OPERATIONS: list[Form] = [
     *(("ascii", "$0::text", it) for it in ("int", "big", "bool", "date", "milli", "time", "stamp", "instant", "uuid", "mood", "ints", "host")),
     ("mood", "($0)[1]", "moods"), ("moods", "ARRAY[$0, $1]", "mood", "mood"), ("bool", "($0 = ANY($1))", "mood", "moods"), ("mood", "$0::text::mood", "mood"),
     ("span", "($0)[1]", "spans"), ("bool", "($0 LIKE 'a%')", "mail"), ("text", "lower($0)", "mail"),
+    ("bool", "($0 LIKE $1)", "mail", "mail"), ("ints", "($0 || $1)", "ints", "int"), ("moods", "($0 || $1)", "mood", "moods"),
+    ("ascii", "$0::text", "bytes"), ("ascii", "md5($0)", "bytes"), ("bytes", "decode(encode($0, 'base64'), 'base64')", "bytes"),
+    ("dec", "extract(milliseconds FROM $0)", "time"), ("instant", "date_trunc('milliseconds', $0)", "instant"), ("span", "age($0, $1)", "stamp", "stamp"),
+    *(("doc", "to_jsonb($0)", it) for it in ("text", "instant", "mood", "words")),
     *(form for it in ("milli", "stamp", "instant") for form in (
         ("date", "$0::date", it), (it, "date_trunc('month', $0)", it), (it, "($0 + interval '1 day')", it), ("dec", "extract(hour FROM $0)", it))),
     *(form for it in TEXTS for form in (

@@ -13,7 +13,7 @@ from dataclasses import dataclass, field
 from unittest import mock
 
 from tests.harness.connect.connect_api import cluster_settings
-from tests.harness.databases.postgres import PASSWORD, USER, Postgres, unprivileged_folder
+from tests.harness.databases.postgres import PASSWORD, USER, Postgres, literal, unprivileged_folder
 from tests.harness.waiting import PATIENCE
 from tests.sql.support.converters import avro_converters
 from tests.sql.support.postgres_client import Client
@@ -23,7 +23,7 @@ from tests.sql.support.server import eventually
 from . import sqlsmith
 from .answers import NUMERIC, OWN_TYPES, Answer, Difference, ask, cause_of, compare, ignored_forms
 from .columns import FAMILIES, TYPES
-from .queries import Generator
+from .queries import COMPARISONS, DIRECTIONS, Generator
 from .tables import TABLES, Tables
 from .tree import Node
 
@@ -175,6 +175,24 @@ class GeneratedQueries(PostgresTest):
             names, since = list(left), since if list(left) == list(before) else time.monotonic()
         return left
 
+    def read_parts(self, name: str, query: Node, report: Report) -> Difference | None:
+        """A view's key is often its first column, whose stored order then serves these reads."""
+        whole = ask(self.theirs, str(query))
+        if whole.error or not whole.rows:
+            return None
+        rng = random.Random(f"{self.options.seed}{query}")
+        value, order = rng.choice(whole.rows)[0], rng.choice(DIRECTIONS)
+        test = "IS NULL" if value is None else f"{rng.choice(COMPARISONS)} {literal(value)}"
+        columns = ", ".join(f"{n + 1}{order}" for n in range(len(whole.names)))
+        for rest in (f'WHERE "{whole.names[0]}" {test} ORDER BY {columns}', f"ORDER BY {columns} LIMIT 3"):
+            theirs = ask(self.theirs, f"SELECT * FROM ({query}) part {rest}")
+            if theirs.error:
+                continue
+            report.counts["part of a view"] += 1
+            if found := self.difference(Node(rest), self.ask_ours(f"SELECT * FROM {name} {rest}"), theirs, is_ordered=True):
+                return Difference(found.kind, f"{rest}: {found.detail}")
+        return None
+
     def run_views(self, queries: Sequence[Node], report: Report) -> list[tuple[Node, Difference]]:
         created = [(query, *self.create_view(query, report)) for query in queries]
         found = [(query, failure) for query, _, failure in created if failure]
@@ -184,6 +202,7 @@ class GeneratedQueries(PostgresTest):
             if changes and right:
                 self.change()
             found += [(right.pop(name), difference) for name, difference in self.lasting_differences(right).items()]
+        found += [(query, wrong) for name, query in right.items() if (wrong := self.read_parts(name, query, report))]
         for name in views:
             self.ours.query(f"DROP MATERIALIZED VIEW {name} DELETE TOPIC")
         return found
