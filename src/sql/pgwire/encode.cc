@@ -38,7 +38,7 @@ PgResult<void> encode_temporal(std::string& out, const Value& value, const Type&
   const std::int64_t ms = datetime::floor_mod(number, ms_per_day);
   if (format == Format::binary) {
     if (kind == TypeKind::date) append_integer(out, days - epoch_days, 4);
-    if (kind == TypeKind::time) append_integer(out, (ms * 1000) + microseconds, 8);
+    if (kind == TypeKind::time) append_integer(out, ((number == ms_per_day ? number : ms) * 1000) + microseconds, 8);
     if (kind == TypeKind::timestamp) append_integer(out, ((number - epoch_days * ms_per_day) * 1000) + microseconds, 8);
   } else {
     append_typed_output(out, value, type, zone);

@@ -31,7 +31,7 @@ void append_temporal(std::string& out, std::int64_t number, TypeKind kind, int m
                      std::string_view offset = {}) {
   const std::int64_t ms = datetime::floor_mod(number, datetime::ms_per_day);
   if (kind == TypeKind::time) {
-    out += clock_text(ms, microseconds);
+    out += clock_text(number == datetime::ms_per_day ? number : ms, microseconds);  // 24:00 is a time
     return;
   }
   const auto [year, month, day] =

@@ -21,6 +21,7 @@ QUERIES = [
     "SELECT date_bin('1 minute', t - interval '1 microsecond', t), make_time(1, 2, 3.000004), to_timestamp('2024 000123', 'YYYY US') "
     "FROM (SELECT timestamp '2024-01-01 00:00:00.000002' AS t) s",
     "SELECT '2024-01-01 23:59:59.9999999'::timestamp, '2024-01-01 00:00:00.123456789'::timestamptz, timestamp '2024-01-01' < '2024-01-01 00:00:00.0000009'",
+    "SELECT time '23:59:59.9999999', time '12:00' + interval '12 hours', time '23:00' + interval '2 hours', time '01:00' - interval '1 hour'",
     "SELECT t::timestamp(3), t::timestamp(4), t::timestamptz(5), to_timestamp(1700000000.1234565) "
     "FROM (VALUES (timestamp '1969-12-31 23:59:59.9995'), ('2024-01-01 00:00:00.000055')) v (t)",
     f"SELECT generate_series({DAYS}, interval '1 day')::date",
