@@ -39,11 +39,18 @@ struct DataFormat {
   bool operator==(const DataFormat&) const = default;
 };
 
+// How the database computes a column that it does not send.
+struct Generation {
+  std::string expression = {};  // in PostgreSQL's syntax, with a cast to the column's type; empty if there is none
+  std::size_t place = 0;        // among the database's columns; it is not stored
+};
+
 struct Column {
   std::string name;
   Type type;
   ColumnRole role = ColumnRole::value;  // never primary_key: a table's keys are `key` too
   std::string header_key;
+  Generation generation = {};
 };
 using Columns = std::vector<Column>;
 
@@ -94,8 +101,10 @@ struct Source {
   bool has_envelope = false;  // its records are change events, and its columns those of their rows
   bool skips_errors = false;  // ON_ERROR='SKIP'
   // Of a view: the columns that it has selected, in that order. Its topic has the key first, which may be generated.
-  // Of a captured table: its first columns, in the database's order.
+  // Of a captured table: its first columns, in the database's order. Their case may differ; see spelling().
   std::optional<std::vector<std::string>> shown;
+  // Of a captured table whose columns were inferred: those of the database that its events lack.
+  std::vector<std::string> absent = {};
   std::string statement;
   // These follow from the query of a derived source, in milliseconds.
   std::optional<std::int64_t> window_lifetime;  // see Plan
@@ -118,10 +127,15 @@ struct Source {
   bool has_own_star() const { return shown && !window && !has_envelope; }
   // What `*` selects: the shown columns, and otherwise the key and then the rest.
   Columns star_columns() const;
+  // Inferred columns are in upper case. PostgreSQL's clients and views see a captured one as its database spells it.
+  std::string spelling(const std::string& column) const;
   // What a query can name: ROWTIME, ROWPARTITION, ROWOFFSET, the window bounds if any, then the declared columns.
   Columns readable_columns() const;
 };
 using SourcePtr = std::shared_ptr<const Source>;
+
+// The error for a use of such a column.
+std::string absent_column_text(const Source& table, std::string_view column);
 
 // As stored in the command topic, without `statement` and what follows from it.
 Json source_to_json(const Source& source);

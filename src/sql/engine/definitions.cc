@@ -9,10 +9,12 @@
 #include "sql/engine/source_rules.h"
 #include "sql/engine/with_clause.h"
 #include "sql/formats/view_format.h"
+#include "sql/plan/generated_columns.h"
 #include "sql/syntax/parser.h"
 #include "sql/types/collation.h"
 #include "sql/types/interval_value.h"
 #include "sql/types/microseconds.h"
+#include "sql/types/postgres_output.h"
 
 namespace highwater::sql {
 namespace {
@@ -113,8 +115,8 @@ SqlResult<Columns> declared_columns(const Statement& statement, const Catalog& c
 Columns time_columns_of(const Source& replaced) {
   Columns columns = replaced.columns;
   std::erase_if(columns, [](const Column& it) {
-    return with_microseconds(it.type) == with_milliseconds(it.type) && !is_interval_type(it.type) &&
-           !is_interval_text(it.type);
+    return with_microseconds(it.type) == with_milliseconds(it.type) && !is_interval_type(scalar_of(it.type)) &&
+           !is_interval_text(it.type) && !has_interval_texts(it.type);
   });
   return columns;
 }
@@ -146,12 +148,13 @@ class SourceBuilder {
     for (const RecordPart part : {RecordPart::key, RecordPart::value}) HW_TRY(infer(part));
     if (source_.columns.empty())
       return invalid("The statement declares no columns, and its format has no schema to infer them from.");
-    // The views of an existing table rely on its order.
-    if (source_.has_envelope) source_.shown = existing ? existing->shown : database_order();
     if (existing && statement_.or_replace && source_.has_envelope && statement_.columns.empty())
       source_.columns = with_earlier_columns(*existing, source_);
+    if (source_.has_envelope) source_.shown = database_order(existing.get());
     if (source_.has_envelope) HW_TRY(add_database_types(source_, existing.get(), context_.environment));
     if (source_.has_envelope) add_declared_types(source_, statement_.columns, context_.catalog);
+    const bool is_inferred = std::ranges::count(statement_.columns, ColumnRole::value, &ColumnDefinition::role) == 0;
+    if (source_.has_envelope) HW_TRY(settle_unsent_columns(source_, existing.get(), ColumnOrigin{is_inferred}));
     if (source_.has_envelope && !existing && !rounded_keys(source_).empty())
       HW_TRY(context_.environment.check_captured_keys(source_));
     return finish();
@@ -166,7 +169,7 @@ class SourceBuilder {
                                           QueryUse::persistent, &source_, context_.layout));
     const Source& input = *plan->analysis.sources[0].source;
     source_.columns = plan->columns;
-    if (const std::string& usual = plan->rules.expressions.collation; usual != byte_collation)
+    if (const std::string& usual = plan->rules.expressions.collation; usual != usual_collation)
       for (Column& column : source_.columns)
         if (column.type.collation().name.empty() || !column.type.contains(TypeKind::string))
           column.type = column.type.with_collation({usual});
@@ -364,19 +367,26 @@ class SourceBuilder {
     return {};
   }
 
-  // Nothing if the key comes first anyway.
-  std::optional<std::vector<std::string>> database_order() const {
-    Columns row = source_.columns;
-    if (statement_.columns.empty()) {
+  // Nothing if `*` has these names anyway. The views of an existing table rely on its order and spelling.
+  std::optional<std::vector<std::string>> database_order(const Source* existing) const {
+    std::vector<std::string> names;
+    if (!statement_.columns.empty()) {
+      if (existing != nullptr) return existing->shown;
+      for (const Column& column : source_.columns) names.push_back(column.name);
+    } else {
+      for (const Column& column : existing != nullptr ? existing->star_columns() : Columns())
+        names.push_back(existing->spelling(column.name));
       // Without known columns, inference skips no field of the key.
       Source unknown = source_;
       unknown.columns.clear();
-      row = infer_columns(unknown, RecordPart::value, context_.environment.registry(), nullptr).value_or(row);
-    }
-    std::vector<std::string> names;
-    for (const Column& field : row) {
-      const Column* column = source_.find(field.name);
-      names.push_back(column != nullptr ? field.name : upper_case(field.name));
+      const auto row =
+          infer_columns(unknown, RecordPart::value, context_.environment.registry(), nullptr, NameCase::keep);
+      for (const Column& field : row.value_or(Columns())) {
+        const std::string upper = upper_case(field.name);
+        const bool keeps_case = source_.find(upper) == nullptr;
+        if (existing == nullptr || existing->find(keeps_case ? field.name : upper) == nullptr)
+          names.push_back(keeps_case ? field.name : swap_case(field.name));
+      }
     }
     if (std::ranges::equal(names, source_.star_columns(), {}, {}, &Column::name)) return std::nullopt;
     return names;
@@ -433,6 +443,7 @@ SqlResult<Definition> altered(const Statement& statement, const DefinitionContex
   source.columns.insert(source.columns.end(), added.begin(), added.end());
   source.value_format.schema_id.reset();
   if (source.has_envelope) HW_TRY(add_database_types(source, existing.get(), context.environment));
+  if (source.has_envelope) HW_TRY(settle_unsent_columns(source, existing.get(), ColumnOrigin::declared));
   return Definition{std::move(source)};
 }
 

@@ -8,7 +8,9 @@
 #include <utility>
 
 #include "sql/execution/fault_ledger.h"
+#include "sql/execution/key_order.h"
 #include "sql/execution/pass_through.h"
+#include "sql/execution/scale_header.h"
 #include "sql/execution/source_reader.h"
 #include "sql/execution/step_builder.h"
 #include "sql/execution/task_steps.h"
@@ -16,6 +18,7 @@
 #include "sql/plan/change_events.h"
 #include "sql/plan/final_group.h"
 #include "sql/plan/row_order.h"
+#include "streams/operators/query.h"
 #include "streams/operators/topics.h"
 
 namespace highwater::sql {
@@ -118,7 +121,7 @@ SqlResult<void> add_recomputed_tables(const Plan& plan, SharedGraph& shared) {
     PlanGraph table(*found->second.plan, shared,
                     fmt::format("recomputed-{}-", std::distance(tables.begin(), found) + 1));
     HW_TRY(add_steps(table));
-    HW_ASSIGN(shared.tables[source->name], with_result_time(table, table.outputs.back().node, *found->second.table));
+    HW_ASSIGN(shared.tables[source->name], as_records(table, table.outputs.back().node, *found->second.table));
   }
   return {};
 }
@@ -149,11 +152,20 @@ Topology finish_topology(SharedGraph& shared, QueryUse use) {
           .delays = std::move(shared.delays)};
 }
 
-TableView table_view(const Plan& plan, const Source& target, const StoredRows& store) {
+// Also gives the store its order.
+TableView table_view(const Plan& plan, const Source& target, const StoredRows& store, streams::Graph& graph) {
+  const auto order = std::make_shared<const KeyOrder>(target);
+  const auto append = [order](const void* key, std::string& out) { order->append(static_cast<const Row*>(key), out); };
+  streams::order_keys(graph, store.name, {order->name(), append});
   Columns stored = target.columns;
   std::erase_if(stored, [](const Column& column) { return column.role == ColumnRole::key; });
+  const Columns copies = copied_key_columns(plan, target), readable = target.readable_columns();
+  stored.insert(stored.begin(), copies.begin(), copies.end());
+  streams::Mapper reader = row_reader(target, stored, readable);
+  if (plan.rules.layout.has_full_scales) reader = with_stated_scales(std::move(reader), readable);
+  if (copies.empty()) reader = with_key_scales(std::move(reader), readable);
   std::vector<streams::Mapper> mappers = store.mappers;
-  mappers.push_back(row_reader(target, stored, target.readable_columns()));
+  mappers.push_back(std::move(reader));
   const auto read = [mappers](Event event) {
     for (const streams::Mapper& mapper : mappers) {
       if (event.value != nullptr) event.value = mapper(event);
@@ -161,7 +173,7 @@ TableView table_view(const Plan& plan, const Source& target, const StoredRows& s
     return event.value;
   };
   const Partitioning& by = plan.steps.back().partitioning;
-  return {store.name, by.is_reproducible() && !plan.is_relational, by.source != nullptr, read};
+  return {store.name, order, by.is_reproducible() && !plan.is_relational, by.source != nullptr, read};
 }
 
 Row tombstone(const std::vector<ResultColumn>& columns, const Event& event) {
@@ -192,8 +204,9 @@ SqlResult<Topology> persistent_topology(const Plan& plan, const Source& target, 
     streams::keep_notes(shared.graph, context.faults);
   }
   Topology topology = finish_topology(shared, QueryUse::persistent);
-  if (table) topology.table = table_view(plan, target, table->store);
-  if (table && table->source_store) topology.derived_table = table_view(plan, target, *table->source_store);
+  if (table) topology.table = table_view(plan, target, table->store, topology.graph);
+  if (table && table->source_store)
+    topology.derived_table = table_view(plan, target, *table->source_store, topology.graph);
   return topology;
 }
 

@@ -8,14 +8,15 @@
 
 #include "common/foundation/base/whole_number.h"
 #include "serde/datetime/calendar.h"
-#include "sql/expression/captured_operands.h"
 #include "sql/expression/collated_operands.h"
+#include "sql/expression/comparison_keys.h"
 #include "sql/expression/database_operands.h"
 #include "sql/expression/intervals.h"
 #include "sql/expression/operand_groups.h"
 #include "sql/expression/operators.h"
 #include "sql/expression/postgres_operands.h"
 #include "sql/expression/time_precision.h"
+#include "sql/expression/typed_operands.h"
 #include "sql/functions/exact_sums.h"
 #include "sql/functions/postgres_aggregates.h"
 #include "sql/functions/registry.h"
@@ -26,8 +27,9 @@
 #include "sql/types/collation.h"
 #include "sql/types/database_type.h"
 #include "sql/types/microseconds.h"
+#include "sql/types/padding.h"
 #include "sql/types/planner_casts.h"
-#include "sql/types/sort_keys.h"
+#include "sql/types/scales.h"
 
 namespace highwater::sql {
 namespace {
@@ -53,23 +55,41 @@ NodePtr full_scales_node(const NodePtr& node) {
                     [type = node->type()](EvalFrame&, const Value& value) { return with_full_scales(value, type); });
 }
 
-// Gives the numbers among which it chooses their common type, but leaves each its scale.
-void keep_chosen_scales(const Expr& expr, Nodes& operands, const ExpressionRules& rules) {
-  if (!rules.is_postgres || rules.has_full_scales) return;
+// The state of earlier releases has each numeric filled up, and their queries computed without those zeros.
+NodePtr unfilled_node(const NodePtr& node, const ExpressionRules& rules) {
+  if (!rules.has_full_scales || !rules.is_postgres || !contains_varying_scale(node->type())) return node;
+  return map_values(node, node->type(),
+                    [type = node->type()](EvalFrame&, const Value& value) { return with_scales(value, type); });
+}
+
+NodePtr refilled_node(const NodePtr& node, const ExpressionRules& rules) {
+  const bool may_lack_zeros = rules.has_full_scales && rules.is_postgres && !node->column();
+  return may_lack_zeros && node->type().contains(TypeKind::decimal) ? full_scales_node(node) : node;
+}
+
+// Gives the numbers among which an operator chooses their common type, but leaves each its scale.
+SqlResult<void> keep_chosen_scales(const Expr& expr, Nodes& operands) {
   const OperandIndexes group = operand_groups(expr, operands.size()).chosen;
   Nodes chosen;
+  for (const std::size_t index : group) chosen.push_back(operands[index]);
+  Type common = coerce_list(chosen).value_or(Type());
+  for (const std::size_t index : group) common = holding_scales(common, operands[index]->type());
+  if (!has_varying_scale(scalar_of(common))) return {};
   for (const std::size_t index : group) {
-    const Type& type = operands[index]->type();
-    if (type.kind() > TypeKind::decimal || is_duration(type) || is_calendar_interval(type)) return;
-    chosen.push_back(operands[index]);
+    HW_ASSIGN(const NodePtr converted, coerce(operands[index], common));
+    operands[index] = retyped(converted, {DatabaseType::Kind::varying_scale});
   }
-  const Type common = coerce_list(chosen).value_or(Type());
-  if (!common.is(TypeKind::decimal)) return;
-  for (const std::size_t index : group)
-    operands[index] =
-        map_values(operands[index], common, [own = operands[index]->type()](EvalFrame&, const Value& number) {
-          return Value::decimal(significant_digits(number, own));
-        });
+  return {};
+}
+
+// The same for a function whose result has the common type of some arguments.
+void keep_argument_scales(SignatureMatch& match, const Nodes& nodes) {
+  const auto is_shared = [&](const Type& type) { return scalar_of(type) == scalar_of(match.result); };
+  for (std::size_t i = 0; i < nodes.size(); ++i)
+    if (is_shared(match.types[i])) match.result = holding_scales(match.result, nodes[i]->type());
+  for (Type& type : match.types)
+    if (has_varying_scale(scalar_of(match.result)) && is_shared(type))
+      type = type.with_database_type({DatabaseType::Kind::varying_scale});
 }
 
 bool is_constant_node(const NodePtr& node) { return node->constant() != nullptr; }
@@ -100,11 +120,17 @@ SqlResult<ResolvedFunction> resolve_and_coerce(const Expr& call, Nodes& nodes, c
   HW_ASSIGN(ResolvedFunction function, is_system_call(call, system) ? resolve_system_call(call, nodes, *system)
                                                                     : resolve(call, describe_arguments(call, nodes)));
   function.match.zone = rules.zone;
+  function.match.has_full_scales = rules.has_full_scales;
+  if (rules.keeps_scales()) keep_argument_scales(function.match, nodes);
+  // Places that differ between rows may exceed those of the number.
+  if (Type& result = function.match.result;
+      rules.keeps_scales() && has_varying_scale(result) && (call.text == "ROUND" || call.text == "TRUNC"))
+    result = varying_decimal(result.precision() - result.scale(), std::max(result.scale(), varying_decimal().scale()));
   for (std::size_t i = 0; i < nodes.size(); ++i) {
     const std::string_view parameter = function.match.parameters[i];
     if (parameter == "PATH" && nodes[i]->type().is(TypeKind::string)) nodes[i] = split_array(nodes[i]);
     if (parameter.starts_with("JSON")) {
-      HW_ASSIGN(nodes[i], captured_conversion(nodes[i], function.match.types[i]));
+      HW_ASSIGN(nodes[i], typed_conversion(nodes[i], function.match.types[i]));
     }
     // A function sees each decimal with its own scale.
     if (nodes[i]->type().is(TypeKind::decimal) && function.match.types[i].is(TypeKind::decimal)) continue;
@@ -223,20 +249,6 @@ SqlResult<void> check_postgres_reading(const Expr& expr) {
                      expr.position);
 }
 
-// NULLIF of two jsonb values, of which 1.0 equals 1. Null for other calls.
-NodePtr jsonb_nullif_node(const Expr& call, const Nodes& operands) {
-  if (call.text != "NULLIF" || operands.size() != 2 || !std::ranges::all_of(operands, is_jsonb, &ExprNode::type))
-    return nullptr;
-  return make_node(operands[0]->type(), [operands](EvalFrame& frame) {
-    Value value = operands[0]->evaluate(frame);
-    const Result<Value> key = sort_key_of(value, operands[0]->type());
-    const Result<Value> other = sort_key_of(operands[1]->evaluate(frame), operands[1]->type());
-    if (!key || !other) return frame.fail("NULLIF cannot compare text that is not JSON");
-    if (*key == *other) value = {};
-    return value;
-  });
-}
-
 class Binder {
  public:
   explicit Binder(const Scope& scope) : scope_(scope), rules_(scope.rules) {}
@@ -260,7 +272,7 @@ class Binder {
     if (expr.kind == ExprKind::outer_value)
       return make_node(expr.outer->type, [outer = expr.outer](EvalFrame& /*frame*/) { return outer->value; });
     if (const auto slot = scope_.find && !is_literal(expr) ? scope_.find(expr) : std::nullopt) {
-      const NodePtr column = make_column_node(type_under_rules(slot->type, rules_), slot->index);
+      const NodePtr column = unfilled_node(make_column_node(type_under_rules(slot->type, rules_), slot->index), rules_);
       return read_interval_column(read_time_column(column), rules_);
     }
     auto node = expr.kind == ExprKind::call ? bind_scalar_call(expr) : bind_operator(expr);
@@ -269,14 +281,19 @@ class Binder {
     if (node && expr.kind == ExprKind::cast && is_planner_cast(expr.type->name)) return node;
     if (expr.kind == ExprKind::call && (expr.text == sort_key_function || expr.text == collate_function)) return node;
     if (node) node = with_result_precision(expr, *node, rules_);
-    if (node && rules_.has_full_scales && has_varying_scale((*node)->type())) node = full_scales_node(*node);
+    if (node && rules_.has_full_scales && contains_varying_scale((*node)->type()))
+      node = unfilled_node(full_scales_node(*node), rules_);
+    if (node && keeps_padding(expr, (*node)->type(), rules_)) return node;
     if (!node || (rules_.is_postgres && (*node)->type().database_type().is_computable())) return node;
-    return is_enum((*node)->type()) ? *node : without_database_type(*node);
+    return (*node)->type().is_own_type() ? *node : without_database_type(*node);
   }
 
   // For a value that may be stored.
   SqlResult<NodePtr> bind_result(const Expr& expr) {
-    HW_ASSIGN(const NodePtr node, bind(expr));
+    HW_ASSIGN(NodePtr node, bind(expr));
+    if (rules_.has_full_scales && contains_varying_scale(node->type()) && scope_.find && !is_literal(expr))
+      if (const std::optional<Slot> stored = scope_.find(expr)) node = make_column_node(node->type(), stored->index);
+    node = refilled_node(node, rules_);
     if (!rules_.has_millisecond_times || !contains_microseconds(node->type())) return node;
     if (node->constant() != nullptr) return whole_milliseconds(node);
     const std::optional<Slot> slot = scope_.find ? scope_.find(expr) : std::nullopt;
@@ -311,17 +328,17 @@ class Binder {
                                                  "JSON_BUILD_OBJECT"};
     if (std::ranges::count(writing_text, call.text) > 0)
       for (NodePtr& operand : operands) operand = with_object_names(operand, scope_);
-    adapt_database_operands(call, operands);
+    adapt_database_operands(call, operands, rules_);
     if (call.text.starts_with("JSONB_CONTAIN") || call.text == "ARRAYS_OVERLAP") read_quoted_array(call, operands);
-    HW_ASSIGN(const Type adapted, adapt_captured_operands(call, operands, rules_));
-    if (NodePtr node = jsonb_nullif_node(call, operands)) return fold(node, operands);
+    HW_ASSIGN(const Type adapted, adapt_typed_operands(call, operands, rules_));
     const NodePtr first = operands.empty() ? nullptr : operands[0];
     HW_ASSIGN(const DatabaseType inherited, adapt_to_postgres(call, operands));
-    if (NodePtr node = bind_interval_choice(call.text, operands)) return fold(node, operands);
-    HW_ASSIGN(const NodePtr choice, bind_collated_choice(call, operands, rules_));
+    HW_ASSIGN(const NodePtr choice, bind_keyed_choice(call, operands, rules_));
     if (choice) return fold(choice, operands);
+    HW_ASSIGN(const NodePtr removal, use_search_keys(call, operands, rules_));
+    if (removal) return fold(removal, operands);
     if (NodePtr node = bind_case_mapping(call, operands, rules_)) return node;
-    if (call.text == "COALESCE") keep_chosen_scales(call, operands, rules_);
+
     if (rules_.is_standard && (call.text == "CONCAT" || call.text == "CONCAT_WS")) convert_concatenated(operands, call);
     if (call.text == "DATE_PART" && operands.size() == 2 &&
         !(rules_.is_postgres && is_interval_type(operands[1]->type())))
@@ -339,8 +356,8 @@ class Binder {
     is_deterministic_ = is_deterministic_ && function.is_deterministic();
     if (function.is_deterministic()) node = fold(node, operands);
     const bool is_nullif = rules_.is_postgres && call.text == "NULLIF";
-    return with_captured_result(is_nullif ? with_nullif_type(node, first, rules_.zone) : inheriting(node, inherited),
-                                adapted);
+    return with_typed_result(is_nullif ? with_nullif_type(node, first, rules_.zone) : inheriting(node, inherited),
+                             adapted);
   }
 
   SqlResult<void> define(DefinedFunction& function, const Expr& body) {
@@ -387,13 +404,28 @@ class Binder {
     }
   }
 
-  // A NULL counts as an empty array.
+  static NodePtr as_array(const NodePtr& node) {
+    if (node->type().is_nested() || node->type().is(TypeKind::null)) return node;
+    return make_node(Type::array(node->type()),
+                     [node](EvalFrame& frame) { return frame.charge(Value::array({node->evaluate(frame)})); });
+  }
+
+  // A NULL counts as an empty array. Beside an array, a quoted value is an array, and any other an element.
   SqlResult<NodePtr> concatenate_arrays(const Expr& call, const Nodes& operands) {
-    const ExprPtr pair = make_call("ARRAY_CONCAT", {call.args[0], call.args[1]}, call.position);
     if (operands.size() > max_nesting) return invalid("Too many arrays are concatenated.");
     NodePtr result = operands[0];
-    for (const NodePtr& next : std::span(operands).subspan(1)) {
-      Nodes both{result, next};
+    for (std::size_t i = 1; i < operands.size(); ++i) {
+      const ExprPtr pair =
+          make_call("ARRAY_CONCAT", {i == 1 ? call.args[0] : make_expr({}), call.args[i]}, call.position);
+      Nodes both{result, operands[i]};
+      // ARRAY_CONCAT would widen a real, where PostgreSQL narrows the other number.
+      const auto has_real = [](const NodePtr& it) { return is_real(scalar_of(it->type())); };
+      if ((both[0]->type().is(TypeKind::array) || both[1]->type().is(TypeKind::array)) &&
+          std::ranges::none_of(both, has_real)) {
+        read_quoted_array(*pair, both);
+        for (std::size_t side = 0; side < 2; ++side)
+          if (pair->args[side]->kind != ExprKind::string_literal) both[side] = as_array(both[side]);
+      }
       HW_ASSIGN(ResolvedFunction resolved, resolve_and_coerce(*pair, both, rules_));
       resolved.match.result = Type::array(resolved.match.result.element());
       const PreparedScalar function(*resolved.overload.scalar, std::move(resolved.match), {});
@@ -407,17 +439,19 @@ class Binder {
     const Type type = operands[0]->type();
     if (call.args[1]->kind == ExprKind::string_literal && !type.is_nested() && !type.is(TypeKind::null)) {
       HW_ASSIGN(operands[1], is_captured_type(type)
-                                 ? captured_conversion(operands[1], Type::array(type))
+                                 ? typed_conversion(operands[1], Type::array(type))
                                  : postgres_conversion(operands[1], quoted_array_type(type), rules_.zone));
     }
     if (!operands[1]->type().is(TypeKind::array)) return invalid("ANY and ALL need an array or a subquery.");
+    if (call.args[0]->kind == ExprKind::string_literal && has_padding(operands[1]->type()))
+      operands[0] = without_padding(operands[0]);
     const ExprPtr written = make_operator(ExprKind::comparison, {call.args[0], make_column("", "")}, std::string(op));
     Nodes pair{is_constant_node(operands[0]) ? operands[0] : make_column_node(type, 0),
                make_column_node(operands[1]->type().element(), 1)};
-    HW_TRY(adapt_captured_operands(*written, pair, rules_));
+    HW_TRY(adapt_typed_operands(*written, pair, rules_));
     HW_TRY(adapt_to_postgres(*written, pair));
     adapt_literals(*written, pair);
-    HW_TRY(adapt_collated_operands(*written, pair, rules_));
+    HW_TRY(use_comparison_keys(*written, pair, rules_));
     HW_ASSIGN(const NodePtr test, bind_comparison(op, pair[0], pair[1], logic()));
     return fold(any_element_node(operands[0], operands[1], test), operands);
   }
@@ -433,7 +467,7 @@ class Binder {
     HW_ASSIGN(Nodes operands, bind_all(call.args));
     for (std::size_t i = 0; i < operands.size(); ++i) {
       const auto& [name, type] = function.parameters[i];
-      operands[i] = without_calendar(operands[i]);
+      operands[i] = has_own_padding(operands[i]->type()) ? without_padding(operands[i]) : without_calendar(operands[i]);
       HW_ASSIGN(const NodePtr assigned,
                 assign_to(operands[i], type, "Argument " + quote_identifier(name) + " of " + function.name,
                           call.args[i]->position));
@@ -467,26 +501,50 @@ class Binder {
       return bind_with_months(expr, *months);
     const bool has_subject = expr.kind == ExprKind::between || expr.kind == ExprKind::simple_case;
     if (has_subject) variables_.emplace_back();
-    HW_ASSIGN(Nodes operands, bind_all(expr.args));
+    HW_ASSIGN(Nodes operands, ignores_case(expr) ? bind_without_case(expr) : bind_all(expr.args));
     if (has_subject) variables_.pop_back();
+    HW_TRY(check_one_collation(expr, operands, rules_));
+    if (expr.kind == ExprKind::simple_case) collation_ = chosen_collation(expr, operands);
     if (rules_.is_postgres && expr.kind == ExprKind::subscript && is_json_text(operands[0]->type())) {
       operands[1] = postgres_conversion(operands[1], TypeKind::string, rules_.zone);
       return call_json_function("JSON_EXTRACT_PATH", expr, operands);
     }
     if (const std::string_view name = json_function_for(expr, operands); !name.empty())
       return call_json_function(name, expr, operands);
-    adapt_database_operands(expr, operands);
-    HW_ASSIGN(const Type adapted, adapt_captured_operands(expr, operands, rules_));
+    adapt_database_operands(expr, operands, rules_);
+    HW_ASSIGN(const Type adapted, adapt_typed_operands(expr, operands, rules_));
     if (expr.kind == ExprKind::comparison || expr.kind == ExprKind::between) HW_TRY(read_time_literals(expr, operands));
     HW_ASSIGN(const DatabaseType inherited, adapt_to_postgres(expr, operands));
     if (rules_.postgres_literals &&
         (expr.kind == ExprKind::comparison || expr.kind == ExprKind::between || expr.kind == ExprKind::arithmetic))
       adapt_literals(expr, operands);
-    HW_TRY(adapt_collated_operands(expr, operands, rules_));
-    if (expr.kind != ExprKind::make_array) keep_chosen_scales(expr, operands, rules_);
+    HW_TRY(expr.kind == ExprKind::like ? fold_like_operands(operands, rules_)
+                                       : use_comparison_keys(expr, operands, rules_));
+    if (rules_.keeps_scales()) HW_TRY(keep_chosen_scales(expr, operands));
+    if (expr.kind == ExprKind::cast && expr.type->name == "STRING" && expr.text.empty())
+      operands[0] = refilled_node(operands[0], rules_);
     HW_ASSIGN(const NodePtr node, build(expr, operands));
     if (expr.kind == ExprKind::lambda_variable) return node;
-    return with_captured_result(inheriting(fold(node, operands), inherited), adapted);
+    return with_typed_result(inheriting(fold(node, operands), inherited), adapted);
+  }
+
+  // The parser writes ILIKE as a LIKE of two calls of LCASE.
+  bool ignores_case(const Expr& expr) const {
+    return expr.kind == ExprKind::like && rules_.orders_arrays() &&
+           std::ranges::count(expr.args[0]->names, "ILIKE") > 0 && expr.args[1]->kind == ExprKind::call &&
+           expr.args[1]->args.size() == 1;
+  }
+
+  // One collation decides about the cases of both operands.
+  SqlResult<Nodes> bind_without_case(const Expr& like) {
+    const std::array texts{like.args[0]->args[0], like.args[1]->args[0]};
+    HW_ASSIGN(Nodes operands, bind_all(texts));
+    for (std::size_t i = 0; i < operands.size(); ++i) {
+      const NodePtr text = with_derived_collation(operands[i], collation_, rules_);
+      HW_ASSIGN(const NodePtr lowered, apply_function(*like.args[i], {text}));
+      operands[i] = with_derived_collation(fold(lowered, {text}), collation_, rules_);
+    }
+    return operands;
   }
 
   SqlResult<NodePtr> bind_with_months(const Expr& expr, const Expr& months) {
@@ -644,12 +702,12 @@ class Binder {
     if (call.text == sort_key_function && call.args.size() == 1) {
       HW_ASSIGN(const NodePtr value, bind(*call.args[0]));
       if (value->type().is(TypeKind::float64)) return without_negative_zero(value);
-      return collation_key_node(sort_key_node(value, rules_), rules_);
+      return sort_key_node(value, rules_);
     }
     if (call.text == collate_function && call.args.size() == 2) {
       HW_ASSIGN(const NodePtr value, bind(*call.args[0]));
       HW_ASSIGN(collation_, written_collation(call, value->type(), rules_));
-      return with_collation(value, collation_);
+      return with_collation(is_mysql_enum(value->type()) ? retyped(value, {}) : value, collation_);
     }
     if (const std::string_view op = any_operator(call); !op.empty()) return bind_any(call, op);
     if (is_system_call(call, scope_.system) || is_postgres_call(call.text)) return bind_function(call);
@@ -698,21 +756,34 @@ class Binder {
 
 // Null unless the rules have another function than the built-in one.
 AggregatePtr replaced_aggregate(std::string_view name, std::span<const Type> inputs, const ExpressionRules& rules) {
+  if (rules.keeps_scales() && inputs.size() == 1 && has_varying_scale(inputs[0]))
+    return aggregate_of_numerics(name, inputs[0]);
   if (rules.is_postgres) return postgres_aggregate(name, inputs);
   const bool is_decimal_mean = name == "AVG" && inputs.size() == 1 && inputs[0].is(TypeKind::decimal);
   return rules.postgres_literals && is_decimal_mean ? decimal_mean(inputs[0]) : nullptr;
 }
 
-// Returns the type of the values among which the aggregate chooses by their order, if it does.
-SqlResult<Type> use_sort_keys(std::string_view name, Nodes& operands, const ExpressionRules& rules) {
-  if (operands.empty()) return {};
+// Returns the keys, if the aggregate chooses one of its values by them.
+SqlResult<std::optional<ComparisonKeys>> use_sort_keys(std::string_view name, Nodes& operands,
+                                                       const ExpressionRules& rules) {
   if (operands.size() > 1 && sorts_its_values(name) && operands.back()->type().is(TypeKind::structure)) {
-    HW_ASSIGN(operands.back(), collation_key_node(sort_key_node(operands.back(), rules), rules));
+    if (name == "MODE" && rules.orders_arrays() && has_spellings(operands[0]->type()) &&
+        operands.back()->type().fields().size() == 1) {
+      const Type::Field direction = operands.back()->type().fields()[0];
+      operands.back() =
+          map_values(operands[0], Type::structure({direction, {"KEY", operands[0]->type()}}),
+                     [](EvalFrame&, const Value& value) { return Value::structure({Value::boolean(true), value}); });
+    }
+    HW_ASSIGN(operands.back(), sort_key_node(operands.back(), rules));
   }
-  if (name != "MIN" && name != "MAX" && name != "MODE" && name != "PERCENTILE_DISC") return {};
-  Type type = operands[0]->type();
-  HW_ASSIGN(operands[0], collation_keyed_node(keyed_value_node(operands[0], rules), rules));
-  return type;
+  if (operands.empty() || (name != "MIN" && name != "MAX" && name != "MODE" && name != "PERCENTILE_DISC"))
+    return std::nullopt;
+  const Type type = operands[0]->type();
+  HW_ASSIGN(const auto keys, find_comparison_keys({&type, 1}, Compared::for_order, rules));
+  // The text of BYTES cannot be read again.
+  if (!keys || !keys->keyed || (type.is_nested() && type.contains(TypeKind::bytes))) return std::nullopt;
+  operands[0] = convert_values(operands[0], keys->type, keys->keyed);
+  return keys;
 }
 
 bool was_integer(const Expr& expr, const Scope& scope) {
@@ -767,7 +838,7 @@ SqlResult<BoundExpr> bind_expression(const Expr& expr, const Scope& scope) {
 SqlResult<BoundExpr> bind_table_function(const Expr& call, const Scope& scope) {
   Binder binder(scope);
   SqlResult<NodePtr> rows = binder.bind_function(call);
-  if (rows) rows = with_derived_collation(*rows, binder.collation(), scope.rules);
+  if (rows) rows = with_derived_collation(refilled_node(*rows, scope.rules), binder.collation(), scope.rules);
   return finish_binding(call, std::move(rows));
 }
 
@@ -779,12 +850,29 @@ SqlResult<BoundExpr> bind_predicate(const Expr& expr, const Scope& scope, std::s
 
 SqlResult<ExprPtr> sort_expression(const ExprPtr& expr, const Scope& scope) {
   HW_ASSIGN(const NodePtr node, Binder(scope).bind(*expr));
-  if (is_calendar_interval(node->type())) return cast_by_name(expr, interval_length_cast);
   // The stores of earlier layouts have the number itself in their keys.
   const bool is_float =
       node->type().is(TypeKind::float64) && scope.rules.is_postgres && !scope.rules.has_millisecond_times;
-  const bool needs_key = is_float || has_sort_key(node->type()) || needs_collation_key(node->type(), scope.rules);
+  const bool needs_key = is_float || sort_key_node(node, scope.rules).value_or(nullptr) != node;
   return needs_key ? make_call(std::string(sort_key_function), {expr}, expr->position) : expr;
+}
+
+SqlResult<std::vector<BoundExpr>> bind_equality_keys(std::span<const Type> types, const ExpressionRules& rules) {
+  std::vector<BoundExpr> all;
+  if (!rules.orders_arrays() || std::ranges::none_of(types, has_spellings)) return all;
+  for (const Type& type : types) {
+    const NodePtr value = make_column_node(type, all.size());
+    HW_ASSIGN(const auto keys, find_comparison_keys({&type, 1}, Compared::for_equality, rules));
+    all.push_back(BoundExpr(keys ? convert_values(value, keys->type, keys->key_of) : value).as_key());
+  }
+  return all;
+}
+
+SqlResult<std::vector<BoundExpr>> bind_distinct_keys(std::span<const BoundExpr> arguments,
+                                                     const ExpressionRules& rules) {
+  std::vector<Type> types;
+  for (const BoundExpr& argument : arguments) types.push_back(argument.type());
+  return bind_equality_keys(types, rules);
 }
 
 SqlResult<Value> evaluate_as(const Expr& expr, const Type& type, const Scope& scope) {
@@ -835,6 +923,8 @@ SqlResult<BoundAggregate> bind_aggregate(const Expr& call, const Scope& scope) {
   for (const ExprPtr& argument : full.args) {
     HW_ASSIGN(operands.emplace_back(), binder.bind_result(*argument));
   }
+  if (full.text == "STRING_AGG" && has_own_padding(operands[0]->type()))
+    operands[0] = retyped(without_padding(operands[0]), {});
   const bool interpolates_intervals =
       full.text == "PERCENTILE_CONT" && !scope.rules.has_millisecond_times && is_calendar_interval(operands[0]->type());
   if (interpolates_intervals) operands[0] = bind_interval_cast(interval_length_cast, operands[0]);
@@ -842,7 +932,8 @@ SqlResult<BoundAggregate> bind_aggregate(const Expr& call, const Scope& scope) {
     for (NodePtr& operand : operands)
       if (is_system_type(operand->type())) operand = retyped(operand, {});
   if (scope.rules.calendar_intervals) adapt_interval_arguments(full.text, operands);
-  HW_ASSIGN(const Type chosen, use_sort_keys(full.text, operands, scope.rules));
+  const Type chosen = operands.empty() ? Type() : operands[0]->type();
+  HW_ASSIGN(const std::optional<ComparisonKeys> keys, use_sort_keys(full.text, operands, scope.rules));
   BoundAggregate bound{.is_null_without_values = is_standard};
   std::vector<Type> inputs;
   for (const NodePtr& operand : operands) inputs.push_back(operand->type());
@@ -885,8 +976,9 @@ SqlResult<BoundAggregate> bind_aggregate(const Expr& call, const Scope& scope) {
     bound.function = with_duration_result(bound.function);
   if (interpolates_intervals) bound.function = with_interval_result(bound.function);
   if (scope.rules.has_full_scales) bound.function = with_full_result_scale(bound.function);
-  if (has_sort_key(chosen) || needs_collation_key(chosen, scope.rules)) {
-    bound.function = with_keyless_result(bound.function, chosen);
+  if (keys) {
+    const Type type = is_mysql_enum(chosen) ? chosen.with_database_type({}) : chosen;
+    bound.function = with_converted_result(bound.function, type, keys->value_in);
   } else if (has_text(bound.function->type()) && !inputs.empty() && !inputs[0].collation().name.empty()) {
     bound.function = with_result_collation(bound.function, inputs[0].collation());
   }

@@ -5,10 +5,11 @@
 #include "common/foundation/base/utf8.h"
 #include "common/foundation/base/whole_number.h"
 #include "serde/datetime/calendar.h"
-#include "sql/expression/captured_operands.h"
 #include "sql/expression/intervals.h"
+#include "sql/expression/operand_groups.h"
 #include "sql/expression/operators.h"
 #include "sql/expression/time_precision.h"
+#include "sql/expression/typed_operands.h"
 #include "sql/functions/postgres_numbers.h"
 #include "sql/syntax/parser.h"
 #include "sql/types/array_text.h"
@@ -16,6 +17,7 @@
 #include "sql/types/interval_value.h"
 #include "sql/types/microseconds.h"
 #include "sql/types/postgres_output.h"
+#include "sql/types/scales.h"
 #include "sql/types/system_type.h"
 
 namespace highwater::sql {
@@ -36,8 +38,14 @@ constexpr std::pair<std::string_view, TypeKind> type_synonyms[] = {{"BOOL", Type
                                                                    {"TIMESTAMP_LTZ", TypeKind::timestamp},
                                                                    {"TIMESTAMP WITH TIME ZONE", TypeKind::timestamp}};
 
+// See cast_to_numeric().
+bool is_planned_numeric(const TypeName& name) { return name.name == "NUMERIC" && name.parameters.size() == 2; }
+
 // A custom type comes first, since its name may be older than the synonym.
 SqlResult<Type> cast_target(const TypeName& name, const Type& from, const CustomTypes& types) {
+  if (is_planned_numeric(name))
+    return varying_decimal(static_cast<int>(name.parameters[0] - name.parameters[1]),
+                           static_cast<int>(name.parameters[1]));
   SqlResult<Type> type = resolve_type(name, types);
   if (type) return type;
   if (name.name == "NUMERIC") {
@@ -103,6 +111,7 @@ Type with_written_precision(const Type& to, const TypeName& name, const Type& fr
 }
 
 SqlResult<Type> postgres_target(const TypeName& name, const Type& from, const CustomTypes& types) {
+  if (is_planned_numeric(name)) return cast_target(name, from, types);
   if (SqlResult<Type> type = resolve_type(name, types)) {
     const bool stays_in_utc = from.is(TypeKind::timestamp) && !from.database_type().is_computable();
     return type->is(TypeKind::timestamp) && !stays_in_utc ? local_time_type() : *type;
@@ -138,6 +147,22 @@ std::optional<Value> read_postgres_text(const Value& value, const Type& to, cons
   return is_real(to) ? number.and_then(narrowed_to_real) : number.transform(Value::float64);
 }
 
+// PostgreSQL counts from the year 2000, and rounds halves away from there.
+Microseconds half_step(Microseconds time, int step, const Type& type) {
+  return (step / 2) - (type.is(TypeKind::timestamp) && time < 946'684'800'000'000 ? 1 : 0);
+}
+
+// For a written precision between milliseconds and microseconds.
+NodePtr rounded_time_node(const NodePtr& time, const TypeName& name) {
+  const Type type = time->type();
+  const std::int64_t digits = name.parameters.empty() ? 6 : name.parameters[0];
+  if (!type.has_microseconds() || (digits != 4 && digits != 5)) return time;
+  return map_values(time, type, [type, step = digits == 4 ? 100 : 10](EvalFrame&, const Value& value) {
+    const Microseconds later = value.as_int() + half_step(value.as_int(), step, type);
+    return time_value(later - (((later % step) + step) % step), type).value_or(value);
+  });
+}
+
 std::optional<Value> converted_time(const Value& value, const Type& from, const Type& to, const TimeZone& zone) {
   auto [time, microseconds] = time_of(value);
   if (is_instant(to) && (from.is(TypeKind::date) || is_local_time(from))) time = instant_of(time, zone);
@@ -147,7 +172,8 @@ std::optional<Value> converted_time(const Value& value, const Type& from, const 
     return date ? std::optional(std::move(*date)) : std::nullopt;
   }
   if (to.is(TypeKind::time) && !from.is(TypeKind::time)) time = datetime::floor_mod(time, datetime::ms_per_day);
-  return time_value(PreciseTime{time, microseconds}.total() + (to.has_microseconds() ? 0 : 500), to);
+  const Microseconds exact = PreciseTime{time, microseconds}.total();
+  return time_value(exact + (to.has_microseconds() ? 0 : half_step(exact, 1000, to)), to);
 }
 
 std::optional<Value> converted_number(Value value, const Type& from, const Type& to) {
@@ -158,10 +184,9 @@ std::optional<Value> converted_number(Value value, const Type& from, const Type&
     Value result = wrap_integer(to.kind(), static_cast<std::uint64_t>(whole.value_or(0)));
     return whole == result.as_int() ? std::optional(std::move(result)) : std::nullopt;
   }
-  std::optional<serde::Decimal> number =
+  const std::optional<serde::Decimal> number =
       from.is(TypeKind::float64) ? decimal_of_float(value.as_double(), from) : value.as_decimal();
-  if (number) number = number->with_scale(to.scale(), serde::Rounding::half_up);
-  return number && number->precision() <= to.precision() ? number.transform(Value::decimal) : std::nullopt;
+  return number ? decimal_value(*number, to, serde::Rounding::half_up) : std::nullopt;
 }
 
 // The target is primitive, and the value is not NULL.
@@ -171,18 +196,13 @@ std::optional<Value> postgres_value(const Value& value, const Type& from, const 
     append_typed_output(text, value, from, zone);
     return Value::string(text);
   }
-  if (from.is(TypeKind::string) && has_varying_scale(to)) {
-    const std::optional<Value> number = read_postgres_text(value, to, zone);
-    const std::optional<serde::Decimal> written = serde::Decimal::parse(trim_controls(value.as_string()));
-    if (!number || !written || written->scale() >= to.scale()) return number;
-    return written->with_scale(std::max(written->scale(), 0)).transform(Value::decimal);
-  }
   if (from.is(TypeKind::string)) return read_postgres_text(value, to, zone);
   return from.is_temporal() ? converted_time(value, from, to, zone) : converted_number(value, from, to);
 }
 
 bool keeps_values(const Type& from, const Type& to, const TimeZone& zone) {
-  if (from != to || (is_real(to) && !is_real(from))) return false;
+  if (!from.has_form_of(to) || (is_real(to) && !is_real(from)) || (has_varying_scale(from) && !has_varying_scale(to)))
+    return false;
   const bool changes_zone = is_instant(from) ? is_local_time(to) : is_local_time(from) && is_instant(to);
   return !changes_zone || zone.id() == "UTC";
 }
@@ -202,8 +222,6 @@ NodePtr checked_smallint(const NodePtr& number) {
     return value.is_null() || fits ? value : frame.fail("The number exceeds SMALLINT");
   });
 }
-
-bool is_plain_array(const Type& type) { return type.is(TypeKind::array) && !type.element().is_nested(); }
 
 SqlResult<NodePtr> bind_array_cast(const Expr& cast, const NodePtr& operand, const Scope& scope) {
   NodePtr array = operand->type().is(TypeKind::string) ? split_array(operand) : operand;
@@ -283,7 +301,7 @@ SqlResult<NodePtr> bind_postgres_cast(const Expr& cast, const NodePtr& operand, 
       system && !resolve_type(*cast.type, scope.types))
     return bind_system_cast(operand, *system, scope);
   if (scope.rules.has_captured_types()) {
-    if (SqlResult<NodePtr> node = bind_captured_cast(cast, operand, scope); !node || *node) return node;
+    if (SqlResult<NodePtr> node = bind_typed_cast(cast, operand, scope); !node || *node) return node;
   }
   if (name == "JSON" && is_postgres_json(from) && !resolve_type(*cast.type, scope.types)) return operand;
   if (scope.rules.calendar_intervals && !(name == "INTERVAL" && resolve_type(*cast.type, scope.types)))
@@ -292,17 +310,19 @@ SqlResult<NodePtr> bind_postgres_cast(const Expr& cast, const NodePtr& operand, 
   to = with_written_precision(to, *cast.type, from);
   if (to.is(TypeKind::string) && object_type_of(from))
     return postgres_conversion(with_object_names(operand, scope), to, zone);
-  if (name == "NUMERIC" && from.is(TypeKind::string) && operand->constant() != nullptr) {
+  if (name == "NUMERIC" && !is_planned_numeric(*cast.type) && from.is(TypeKind::string) &&
+      operand->constant() != nullptr) {
     const NodePtr number = operand->constant()->is_null() ? nullptr : number_literal(operand->constant()->as_string());
     if (number) to = Type::decimal(number->type().precision(), number->type().scale());
   }
+  if (from.is(TypeKind::bytes) && to.is(TypeKind::string)) return postgres_conversion(operand, to, zone);
   const bool is_allowed = is_duration(to) ? is_duration(from) || from.is(TypeKind::string) || from.is(TypeKind::null)
                                           : can_cast(from, to) || boolean_cast(operand, to.kind());
   if (!is_allowed) return invalid("Cannot CAST " + from.text() + " to " + (is_duration(to) ? name : to.text()) + ".");
   if (to.is(TypeKind::string) && !from.is(TypeKind::string) &&
       (from.is(TypeKind::boolean) || (name == "STRING" && (cast.text.empty() || from.is_nested()))))
     return make_conversion(operand, to, Conversion::cast);
-  const NodePtr node = postgres_conversion(operand, to, zone);
+  const NodePtr node = rounded_time_node(postgres_conversion(operand, to, zone), *cast.type);
   return name == "SMALLINT" && to.is(TypeKind::integer) ? checked_smallint(node) : node;
 }
 

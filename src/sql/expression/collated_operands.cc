@@ -4,23 +4,14 @@
 
 #include <algorithm>
 #include <optional>
-#include <vector>
+#include <utility>
 
 #include "common/foundation/base/utf8.h"
 #include "sql/expression/operand_groups.h"
-#include "sql/types/collation.h"
-#include "sql/types/conversion.h"
+#include "sql/types/database_type.h"
 
 namespace highwater::sql {
 namespace {
-
-enum class Compared : bool { for_equality, for_order };
-
-bool has_unknown_order(const Type& type, const ExpressionRules& rules) {
-  const DatabaseType::Kind kind = type.database_type().kind;
-  return rules.is_postgres && type.is(TypeKind::string) &&
-         (kind == DatabaseType::Kind::opaque || kind == DatabaseType::Kind::enumeration);
-}
 
 SqlResult<Collator> open_collator(const std::string& name) {
   Result<Collator> collator = Collator::open(name);
@@ -31,56 +22,39 @@ SqlResult<Collator> open_collator(const std::string& name) {
                   printable(name.substr(0, 100)), collator.error().text));
 }
 
-// Nothing if values of these types can be compared as they are.
-SqlResult<std::optional<Collator>> find_collator(const std::vector<Type>& types, Compared purpose,
+bool needs_collation_key(const Type& type, const ExpressionRules& rules) {
+  if (type.is(TypeKind::bytes)) return rules.is_postgres;
+  return !type.collation().name.empty() || !rules.collation.empty() || is_citext(type);
+}
+
+}  // namespace
+
+SqlResult<std::optional<Collator>> find_collator(std::span<const Type> types, Compared purpose,
                                                  const ExpressionRules& rules) {
   if (rules.has_utf16_order) return std::nullopt;
   Collation collation{rules.collation};
-  bool is_needed = false;
+  bool is_needed = false, ignores_case = true;
   for (const Type& type : types) {
-    if (purpose == Compared::for_order && has_unknown_order(type, rules))
-      return unsupported(
-          "The change events do not tell how the database orders this type. To order its text, cast it to TEXT. For an "
-          "enum, order by a CASE expression.");
     if (type.is(TypeKind::null)) continue;
     if (!is_text(type) && !type.is(TypeKind::bytes)) return std::nullopt;
     if (type.kind() != types[0].kind() && !types[0].is(TypeKind::null)) return std::nullopt;
     is_needed = is_needed || needs_collation_key(type, rules);
+    ignores_case = ignores_case && is_citext(type);
     collation = is_text(type) ? prevailing(type.collation(), collation) : Collation{byte_collation};
   }
-  if (!is_needed || (purpose == Compared::for_equality && !ignores_spelling(collation.name))) return std::nullopt;
-  HW_ASSIGN(const Collator collator, open_collator(collation.name));
+  if (collation.origin == Collation::Origin::database && std::ranges::any_of(types, lacks_collation))
+    return unsupported(
+        "The database may ignore case or accents in this text, and no change event has named its collation. Declare "
+        "the column with COLLATE. To compare the exact text, add COLLATE \"C\".");
+  const bool is_loose = ignores_spelling(collation.name), is_equated = purpose == Compared::for_equality;
+  if (!is_needed || (is_equated && !is_loose && !ignores_case)) return std::nullopt;
+  HW_ASSIGN(const Collator collator,
+            open_collator(collation.name.empty() || (is_equated && !is_loose) ? byte_collation : collation.name));
   if (collator.uses_library() && rules.has_library_keys) *rules.has_library_keys = true;
-  return collator;
+  if (!ignores_case || is_loose) return collator;
+  if (rules.has_library_keys && rules.collation.contains("-x-icu")) *rules.has_library_keys = true;
+  return collator.without_case(rules.collation);
 }
-
-std::vector<Type> types_of(const Nodes& operands) {
-  std::vector<Type> types;
-  for (const NodePtr& operand : operands) types.push_back(operand->type());
-  return types;
-}
-
-NodePtr mapped_by(const Collator& collator, Value (Collator::*mapping)(const Value&) const, const NodePtr& node,
-                  TypeKind result) {
-  return map_values(node, result,
-                    [=](EvalFrame& frame, const Value& value) { return frame.charge((collator.*mapping)(value)); });
-}
-
-SqlResult<NodePtr> fields_as_collation_keys(const NodePtr& node, const ExpressionRules& rules) {
-  std::vector<std::optional<Collator>> collators;
-  for (const Type::Field& field : node->type().fields()) {
-    HW_ASSIGN(collators.emplace_back(), find_collator({field.type}, Compared::for_order, rules));
-  }
-  if (std::ranges::none_of(collators, [](const auto& it) { return it.has_value(); })) return node;
-  return map_values(node, node->type(), [collators](EvalFrame& frame, Value row) {
-    for (std::size_t i = 0; i < collators.size(); ++i)
-      if (const auto& collator = collators[i]; collator && !row[i].is_null())
-        row.mutable_items()[i] = collator->key_of(row[i]);
-    return frame.charge(std::move(row));
-  });
-}
-
-}  // namespace
 
 NodePtr with_collation(const NodePtr& node, const Collation& collation) {
   if (node->type().collation() == collation) return node;
@@ -107,37 +81,46 @@ SqlResult<Collation> written_collation(const Expr& call, const Type& operand, co
   return Collation{name, Collation::Origin::clause};
 }
 
-bool needs_collation_key(const Type& type, const ExpressionRules& rules) {
-  if (rules.has_utf16_order) return false;
-  if (type.is(TypeKind::bytes)) return rules.is_postgres;
-  return is_text(type) ? !type.collation().name.empty() || !rules.collation.empty() : has_unknown_order(type, rules);
+Collation chosen_collation(const Expr& expr, const Nodes& operands) {
+  Collation collation;
+  for (const std::size_t index : operand_groups(expr, operands.size()).chosen)
+    if (const Type& type = operands[index]->type(); type.contains(TypeKind::string))
+      collation = prevailing(collation, type.collation());
+  return collation;
 }
 
-SqlResult<NodePtr> collation_key_node(const NodePtr& node, const ExpressionRules& rules) {
-  if (node->type().is(TypeKind::structure)) return fields_as_collation_keys(node, rules);
-  HW_ASSIGN(const std::optional<Collator> collator, find_collator({node->type()}, Compared::for_order, rules));
-  return collator ? mapped_by(*collator, &Collator::key_of, node, TypeKind::bytes) : node;
+SqlResult<void> check_one_collation(const Expr& expr, const Nodes& operands, const ExpressionRules& rules) {
+  const OperandIndexes group = operand_groups(expr, operands.size()).compared;
+  if (!rules.orders_arrays() || group.size() < 3 || !is_text(operands[0]->type())) return {};
+  const auto is_constant = [](const NodePtr& it) { return it->constant() != nullptr; };
+  // It gives a list of constants one type too.
+  if (expr.kind == ExprKind::in_list && std::ranges::all_of(std::span(operands).subspan(1), is_constant)) return {};
+  const auto takes_citext = [&](std::size_t index) {
+    return is_citext(operands[index]->type()) || expr.args[index]->kind == ExprKind::string_literal;
+  };
+  const Type& subject = operands[0]->type();
+  std::optional<std::pair<std::string, bool>> earlier;  // the collation, and whether the pair is of citext
+  for (const std::size_t index : std::span(group).subspan(1)) {
+    const Type& type = operands[index]->type();
+    if (!is_text(type)) continue;
+    const std::string name = prevailing(prevailing(subject.collation(), type.collation()), {rules.collation}).name;
+    if (is_mysql_collation(name)) return {};  // MySQL chooses one for all
+    const std::pair own(expr.kind == ExprKind::between || ignores_spelling(name) ? name : "",
+                        takes_citext(0) && takes_citext(index) && (is_citext(subject) || is_citext(type)));
+    if (std::exchange(earlier, own).value_or(own) != own)
+      return unsupported("These values have different collations, or only some are citext. Compare them one by one.");
+  }
+  return {};
 }
 
-SqlResult<NodePtr> collation_keyed_node(const NodePtr& node, const ExpressionRules& rules) {
-  HW_ASSIGN(const std::optional<Collator> collator, find_collator({node->type()}, Compared::for_order, rules));
-  return collator ? mapped_by(*collator, &Collator::keyed, node, TypeKind::bytes) : node;
-}
-
-SqlResult<void> adapt_collated_operands(const Expr& expr, Nodes& operands, const ExpressionRules& rules) {
-  const bool is_like = expr.kind == ExprKind::like;
-  const OperandIndexes group = is_like ? OperandIndexes{0, 1} : operand_groups(expr, operands.size()).compared;
-  const bool orders =
-      expr.kind == ExprKind::between || (expr.kind == ExprKind::comparison && expr.text != "=" && expr.text != "<>");
-  Nodes compared;
-  for (const std::size_t index : group) compared.push_back(operands[index]);
-  // IS NOT NULL has this form.
-  if (expr.kind == ExprKind::is_distinct && expr.args[1]->kind == ExprKind::null_literal) return {};
-  HW_ASSIGN(const std::optional<Collator> collator, find_collator(types_of(compared), Compared{orders}, rules));
-  if (!collator) return {};
-  for (const std::size_t index : group)
-    operands[index] = is_like ? mapped_by(*collator, &Collator::folded, operands[index], TypeKind::string)
-                              : mapped_by(*collator, &Collator::key_of, operands[index], TypeKind::bytes);
+SqlResult<void> fold_like_operands(Nodes& operands, const ExpressionRules& rules) {
+  const Type types[] = {operands[0]->type(), operands[1]->type()};
+  HW_ASSIGN(const std::optional<Collator> found, find_collator(types, Compared::for_equality, rules));
+  if (!found) return {};
+  for (NodePtr& operand : std::span(operands).first(2))
+    operand = map_values(operand, TypeKind::string, [collator = *found](EvalFrame& frame, const Value& text) {
+      return frame.charge(collator.folded(text));
+    });
   return {};
 }
 
@@ -147,35 +130,14 @@ NodePtr bind_case_mapping(const Expr& call, const Nodes& operands, const Express
   if (!is_upper && !is_lower && call.text != "INITCAP") return nullptr;
   if (!rules.is_postgres || rules.has_utf16_order || operands.size() != 1 || !is_text(operands[0]->type()))
     return nullptr;
-  const Collator::Mapping mapping =
-      case_mapping(prevailing(operands[0]->type().collation(), {rules.collation}).name, is_upper   ? WantedCase::upper
-                                                                                        : is_lower ? WantedCase::lower
-                                                                                                   : WantedCase::title);
+  const std::string collation = prevailing(operands[0]->type().collation(), {rules.collation}).name;
+  const Collator::Mapping mapping = case_mapping(collation, is_upper   ? WantedCase::upper
+                                                            : is_lower ? WantedCase::lower
+                                                                       : WantedCase::title);
   if (!mapping) return nullptr;
-  if (rules.has_library_keys) *rules.has_library_keys = true;
+  if (rules.has_library_keys && collation.contains("-x-icu")) *rules.has_library_keys = true;
   return map_values(operands[0], TypeKind::string, [mapping](EvalFrame& frame, const Value& text) {
     return frame.charge(Value::string(mapping(text.as_string())));
-  });
-}
-
-SqlResult<NodePtr> bind_collated_choice(const Expr& call, const Nodes& operands, const ExpressionRules& rules) {
-  const bool is_nullif = call.text == "NULLIF" && operands.size() == 2;
-  if (!is_nullif && call.text != "GREATEST" && call.text != "LEAST") return nullptr;
-  const std::vector<Type> types = types_of(operands);
-  HW_ASSIGN(const std::optional<Collator> found, find_collator(types, Compared{!is_nullif}, rules));
-  if (!found) return nullptr;
-  const TypeKind kind = std::ranges::max(types, {}, &Type::kind).kind();
-  return make_node(kind, [operands, is_nullif, collator = *found, is_least = call.text == "LEAST"](EvalFrame& frame) {
-    Value chosen = operands[0]->evaluate(frame);
-    for (const NodePtr& operand : std::span(operands).subspan(1)) {
-      Value next = operand->evaluate(frame);
-      if (next.is_null() || (is_nullif && chosen.is_null())) continue;
-      const auto order = chosen.is_null() ? std::strong_ordering::equal
-                                          : compare_values(collator.key_of(next), collator.key_of(chosen));
-      if (is_nullif) return order == 0 ? Value() : chosen;
-      if (chosen.is_null() || (is_least ? order < 0 : order > 0)) chosen = std::move(next);
-    }
-    return chosen;
   });
 }
 

@@ -41,7 +41,7 @@ NodePtr checked_like_pattern(const NodePtr& pattern, const std::string& escape) 
   };
   if (const Value* constant = pattern->constant(); constant != nullptr && (constant->is_null() || is_valid(*constant)))
     return pattern;
-  return make_node(TypeKind::string, [=](EvalFrame& frame) {
+  return make_node(pattern->type(), [=](EvalFrame& frame) {
     const Value value = pattern->evaluate(frame);
     return value.is_null() || is_valid(value) ? value
                                               : frame.fail("A LIKE pattern cannot end with its escape character");
@@ -108,6 +108,11 @@ class OperandAdapter {
       if (operand->type().is(TypeKind::float64)) operand = without_signed_zero(operand);
   }
 
+  void take_only_nulls_as_text(const OperandIndexes& group) {
+    if (!std::ranges::all_of(group, [&](std::size_t index) { return type_at(index).is(TypeKind::null); })) return;
+    for (const std::size_t index : group) convert_to(index, TypeKind::string);
+  }
+
   // A computed value may exceed such a type.
   void drop_system_types() {
     for (NodePtr& operand : operands_)
@@ -115,6 +120,7 @@ class OperandAdapter {
   }
 
   SqlResult<void> adapt_comparison() {
+    take_only_nulls_as_text(all_);
     OperandIndexes finite;
     for (const std::size_t index : all_)
       if (infinity_in(*expr_.args[index], type_at(index)) == 0) finite.push_back(index);
@@ -157,7 +163,8 @@ class OperandAdapter {
     for (const std::size_t index : group)
       if (!is_quoted(index) && rank_of(type_at(index)) > rank_of(common)) common = type_at(index);
     const auto has_microseconds = [&](std::size_t index) {
-      return is_quoted(index) ? microseconds_in(expr_.args[index]->text) != 0 : type_at(index).has_microseconds();
+      return is_quoted(index) ? rounded_microseconds_in(expr_.args[index]->text) != 0
+                              : type_at(index).has_microseconds();
     };
     if (common.is_temporal() && std::ranges::any_of(group, has_microseconds)) common = with_microseconds(common);
     for (const std::size_t index : group) {
@@ -183,6 +190,7 @@ class OperandAdapter {
 
   SqlResult<DatabaseType> adapt_case() {
     const auto [tests, results] = operand_groups(expr_, all_.size());
+    take_only_nulls_as_text(results);
     HW_TRY(unify(tests, Reals::widen));
     return unify(results, Reals::prevail);
   }
@@ -194,7 +202,8 @@ class OperandAdapter {
       if (is_real(other)) HW_TRY(read_literal(index, other));
       if (expr_.text == "+" && other.is_temporal()) HW_TRY(read_literal(index, duration_type()));
       if (expr_.text == "-" && other.is_temporal())
-        HW_TRY(read_literal(index, microseconds_in(expr_.args[index]->text) != 0 ? with_microseconds(other) : other));
+        HW_TRY(read_literal(index,
+                            rounded_microseconds_in(expr_.args[index]->text) != 0 ? with_microseconds(other) : other));
       if ((expr_.text == "+" || expr_.text == "-") && is_duration(other)) HW_TRY(read_literal(index, other));
     }
     if (type_at(0).is_temporal() && type_at(1).is_temporal()) HW_TRY(unify(all_, Reals::widen));
@@ -295,6 +304,7 @@ NodePtr with_nullif_type(const NodePtr& result, const NodePtr& operand, const Ti
                        (first.is_numeric() && first.kind() <= TypeKind::decimal &&
                         common.kind() <= std::max(first.kind(), TypeKind::bigint));
   if (is_kept) return postgres_conversion(result, first, zone);
+  if (has_varying_scale(common)) return result;
   return common.database_type().is_computable() && first.is_numeric() ? retyped(result, {}) : result;
 }
 

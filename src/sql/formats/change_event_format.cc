@@ -3,8 +3,10 @@
 #include <fmt/core.h>
 
 #include <algorithm>
+#include <charconv>
 #include <cmath>
 
+#include "common/foundation/base/whole_number.h"
 #include "serde/cdc/column_types.h"
 #include "serde/cdc/headers.h"
 #include "serde/cdc/placeholder.h"
@@ -18,6 +20,7 @@
 #include "sql/types/collation.h"
 #include "sql/types/database_type.h"
 #include "sql/types/microseconds.h"
+#include "sql/types/scales.h"
 
 namespace highwater::sql {
 namespace {
@@ -88,11 +91,15 @@ serde::Result<Value> convert_captured(const Value& value, const serde::Schema& w
 }
 
 // Gives a numeric the scale that the event has.
-void restore_scale(const cdc::Member& member, Value& value) {
-  if (value.type() != serde::Type::decimal || !cdc::is_variable_decimal(member.schema)) return;
-  const std::optional<serde::Decimal> written = cdc::variable_decimal(member.value);
-  if (written && written->scale() >= 0 && written->scale() < value.as_decimal().scale())
-    value = Value::decimal(*written);
+void restore_scale(const Value& sent, const serde::Schema& schema, Value& value) {
+  if (value.type() == serde::Type::array && sent.size() == value.size())
+    for (std::size_t i = 0; i < sent.size(); ++i)
+      restore_scale(sent[i], cdc::item_schema(schema, 0), value.mutable_items()[i]);
+  if (value.type() != serde::Type::decimal) return;
+  const std::optional<serde::Decimal> written =
+      cdc::is_variable_decimal(schema) ? cdc::variable_decimal(sent) : sent.as_decimal();
+  if (written && *written == value.as_decimal() && written->scale() < value.as_decimal().scale())
+    value = Value::decimal(written->with_scale(std::max(written->scale(), 0)).value_or(*written));
 }
 
 bool would_be_rounded(const cdc::Member& member, const serde::Schema& target) {
@@ -144,6 +151,21 @@ DatabaseType stated_type(std::span<const cdc::ColumnType> stated, std::string_vi
                                                                             : parse_database_type(found->type);
 }
 
+// Nothing unless the entry is of a column that the events lack.
+std::optional<Generation> stated_generation(std::string_view entry) {
+  constexpr std::string_view prefix = "generated:";
+  if (!entry.starts_with(prefix)) return entry == "absent" ? std::optional(Generation()) : std::nullopt;
+  entry.remove_prefix(prefix.size());
+  const std::size_t end = std::min(entry.find(':'), entry.size());
+  Generation generation{.place = whole_number<std::size_t>(entry.substr(0, end)).value_or(0)};
+  for (std::size_t at = end + 1; at + 2 <= entry.size(); at += 2) {
+    unsigned char byte = 0;
+    std::from_chars(&entry[at], entry.data() + at + 2, byte, 16);
+    generation.expression += static_cast<char>(byte);
+  }
+  return generation;
+}
+
 std::string stated_enum_name(std::span<const cdc::ColumnType> stated, std::string_view column) {
   constexpr std::string_view prefix = "enum:";
   for (const auto& [field, type] : stated)
@@ -177,10 +199,22 @@ DatabaseType captured_type(const DatabaseType& stated, const serde::Schema& writ
   const Type& type = is_array ? column.element() : column;
   if (type.is(TypeKind::integer) && schema.type() == serde::Type::int16) return {Kind::smallint};
   if (!type.is(TypeKind::string)) return stated.kind == Kind::jsonb ? DatabaseType{Kind::opaque} : stated;
-  if (stated.kind == Kind::uuid || schema.name().ends_with(".data.Uuid")) return {Kind::typed_uuid};
+  if (schema.name().ends_with(".data.Uuid")) return {Kind::uuid};
   if (stated.kind == Kind::none && schema.name().ends_with(".data.Json")) return {Kind::json};
   const auto labels = schema.name().ends_with(".data.Enum") ? schema.parameter("allowed") : std::nullopt;
-  return labels ? DatabaseType{.kind = Kind::ordered_enum, .labels = std::string(*labels)} : stated;
+  return labels ? DatabaseType{.kind = Kind::enumeration, .labels = std::string(*labels)} : stated;
+}
+
+// The empty text, which stands for an invalid value, is the first of an ENUM.
+DatabaseType mysql_type(const DatabaseType& stated, const serde::Schema& written) {
+  using Kind = DatabaseType::Kind;
+  if (const auto labels =
+          written && written.name().ends_with(".data.Enum") ? written.parameter("allowed") : std::nullopt)
+    return {.kind = Kind::mysql_enum, .labels = fmt::format(",{}", *labels)};
+  if (written && written.name().ends_with(".data.Uuid")) return {Kind::uuid};
+  if (written && written.name().ends_with(".data.Json")) return {Kind::opaque};
+  const bool is_set = written && written.name().ends_with(".data.EnumSet");
+  return {is_set || stated.kind == Kind::enumeration ? Kind::mysql_enum : Kind::mysql_text};
 }
 
 Columns with_database_types(Columns columns, const serde::TypedValue& row, std::span<const cdc::ColumnType> stated,
@@ -188,18 +222,26 @@ Columns with_database_types(Columns columns, const serde::TypedValue& row, std::
   const bool has_row = !row.value.is_null() && cdc::has_members(row.value, row.schema);
   for (Column& column : columns) {
     DatabaseType type = stated_type(stated, column.name);
+    serde::Schema written;
     if (const auto index = has_row ? captured_member(row, column.name) : std::nullopt) {
       const cdc::Member member = cdc::member_of(row.value, row.schema, *index);
+      written = member.schema;
       if (!has_whole_milliseconds(member.schema)) column.type = with_microseconds(column.type);
       if (type == DatabaseType()) type = written_type(member, column.type);
       column.type = without_captured_type(column.type);
       if (!is_mysql) type = captured_type(type, member.schema, column.type);
-      if (type.kind == DatabaseType::Kind::ordered_enum) type.name = stated_enum_name(stated, column.name);
+      if (type.kind == DatabaseType::Kind::enumeration) type.name = stated_enum_name(stated, column.name);
     }
     if (type == DatabaseType() && column.type.database_type().is_computable()) continue;
-    if (is_mysql && column.type.is(TypeKind::string)) type = {DatabaseType::Kind::mysql_text};
+    if (is_mysql && column.type.is(TypeKind::string)) type = mysql_type(type, written);
     column.type = column.type.with_database_type(type);
+    // Its text has this collation, which also tells it from PostgreSQL's.
+    if (is_mysql && is_uuid(column.type))
+      column.type = column.type.with_collation({"ascii_general_ci", Collation::Origin::column});
   }
+  for (const auto& [field, type] : stated)
+    if (const std::optional<Generation> generation = stated_generation(type))
+      columns.push_back({.name = upper_case(field), .generation = *generation});
   for (Column& column : columns)
     if (const Collation collation = stated_collation(stated, column.name); !collation.name.empty())
       column.type = column.type.with_collation(collation);
@@ -213,6 +255,7 @@ class ChangeEventCodec final : public RowCodec, public streams::HeaderCodec {
     for (const Column& column : source.columns) declared_.push_back(column.name);
     for (const Column& column : columns) fields_.push_back({column.name, to_schema(column.type)});
     for (const Column& column : columns) types_.push_back(column.type);
+    for (const Column& column : columns) generated_.push_back({column.generation.expression});
     for (const Column& column : columns) paddings_.push_back({column.type.database_type().kind});
   }
 
@@ -245,10 +288,21 @@ class ChangeEventCodec final : public RowCodec, public streams::HeaderCodec {
     bool is_stated = false;  // by the current event
   };
 
+  struct Generated {
+    std::string expression;    // empty for other columns
+    bool has_changed = false;  // by the current event
+  };
+
   void read_stated_types(std::string_view header) {
     if (header == stated_types_) return;
     stated_types_ = header;
     const std::vector<cdc::ColumnType> stated = cdc::parse_column_types(header);
+    for (std::size_t i = 0; i < fields_.size(); ++i)
+      generated_[i].has_changed = std::ranges::any_of(stated, [&](const cdc::ColumnType& it) {
+        const std::optional<Generation> now = stated_generation(it.type);
+        return now && serde::equal_ignoring_case(it.field, fields_[i].name) &&
+               now->expression != generated_[i].expression;
+      });
     for (std::size_t i = 0; i < fields_.size(); ++i)
       paddings_[i].is_stated = stated_type(stated, fields_[i].name).kind == DatabaseType::Kind::padded;
   }
@@ -322,6 +376,12 @@ class ChangeEventCodec final : public RowCodec, public streams::HeaderCodec {
     }
     for (std::size_t i = 0; i < fields.size(); ++i) {
       const std::optional<std::size_t> index = captured_member(written, fields[i].name);
+      if (unwraps_ && !generated_[i].expression.empty()) {
+        if (index || generated_[i].has_changed)
+          problem_ = fmt::format("column {}: its generation has changed. Create the table and its views again",
+                                 fields_[i].name);
+        continue;
+      }
       if (unwraps_) note_presence(i, index.has_value(), written);
       if (!index) continue;
       const cdc::Member member = cdc::member_of(written.value, written.schema, *index);
@@ -336,7 +396,8 @@ class ChangeEventCodec final : public RowCodec, public streams::HeaderCodec {
         problem_ = fmt::format("column {}: {}{}", fields[i].name, value.error().text,
                                part_ == RecordPart::key ? "" : misfit_remedy);
       row[i] = std::move(value).value_or(Value());
-      if (unwraps_ && part_ == RecordPart::value && has_varying_scale(types_[i])) restore_scale(member, row[i]);
+      if (unwraps_ && part_ == RecordPart::value && contains_varying_scale(types_[i]))
+        restore_scale(member.value, member.schema, row[i]);
       if (unwraps_) remove_padding(i, row[i]);
     }
     return row;
@@ -379,6 +440,7 @@ class ChangeEventCodec final : public RowCodec, public streams::HeaderCodec {
   std::vector<bool> was_present_;      // for each of them
   std::vector<Type> types_;            // the same
   std::vector<Padding> paddings_;      // the same
+  std::vector<Generated> generated_;   // the same
   std::string stated_types_;           // the last header
   std::vector<std::string> declared_;  // also the columns that are not read
   cdc::Placeholders placeholders_;

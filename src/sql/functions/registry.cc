@@ -62,9 +62,9 @@ const std::map<std::string_view, FunctionEntry>& postgres_overrides() {
   static const auto entries = [] {
     std::map<std::string_view, FunctionEntry> all;
     for (const ScalarFunctions functions :
-         {numeric_overrides(), text_overrides(), regex_overrides(), match_overrides(), time_overrides(),
-          to_char_overrides(), conditional_overrides(), array_overrides(), from_char_overrides(), interval_overrides(),
-          json_overrides(), jsonb_overrides()})
+         {numeric_overrides(), text_overrides(), bytes_overrides(), regex_overrides(), match_overrides(),
+          time_overrides(), to_char_overrides(), conditional_overrides(), array_overrides(), from_char_overrides(),
+          interval_overrides(), json_overrides(), jsonb_overrides()})
       for (const ScalarFunction& function : functions)
         all[function_name(function.signature)].overloads.push_back({function.signature, &function});
     return all;
@@ -107,6 +107,7 @@ SqlResult<const FunctionEntry*> find_function(std::string_view name, Position po
   if (const auto found = all_functions().find(name); found != all_functions().end()) return &found->second;
   constexpr std::pair<std::string_view, const char*> alternatives[] = {
       {"ANY", " To search an array, write ARRAY_CONTAINS(array, value)."},
+      {"ROW", " There are no composite types. Write (a, b) to compare rows, or use JSON_BUILD_OBJECT."},
       {"AGE", " It needs a materialized view or PostgreSQL's protocol. Elsewhere, subtract the times."},
       {"MAKE_INTERVAL",
        " It needs a materialized view or PostgreSQL's protocol. Elsewhere, write n * INTERVAL '1' DAY."},

@@ -7,6 +7,7 @@
 #include "sql/functions/aggregate_definition.h"
 #include "sql/functions/scalar.h"
 #include "sql/functions/standard_aggregates.h"
+#include "sql/types/scales.h"
 
 namespace highwater::sql {
 namespace {
@@ -43,9 +44,7 @@ class SortingAggregate final : public Aggregate {
     if (entries.empty()) return {};
     if (kind_ <= SortedResult::array) return listed(entries);
     if (!order_.empty() && order_[0].descends) std::ranges::reverse(entries);
-    if (kind_ == SortedResult::mode)
-      return (**std::ranges::max_element(entries, {}, [](const Value* entry) { return copies_of(*entry); }))[0];
-    return percentile(entries);
+    return kind_ == SortedResult::mode ? most_frequent(entries) : percentile(entries);
   }
 
  private:
@@ -87,7 +86,9 @@ class SortingAggregate final : public Aggregate {
       if (const auto order = compare_values(first[i], second[i]); order != 0)
         return order_[i].descends ? 0 <=> order : order;
     }
-    return std::lexicographical_compare_three_way(left.begin(), left.end(), right.begin(), right.end(), compare_values);
+    const auto order =
+        std::lexicographical_compare_three_way(left.begin(), left.end(), right.begin(), right.end(), compare_values);
+    return order != 0 || kind_ == SortedResult::mode ? order : compare_scales(left, right);
   }
 
   Result<void> update(Value& state, std::span<const Value> row, std::int64_t change) const {
@@ -145,6 +146,21 @@ class SortingAggregate final : public Aggregate {
       }
     }
     return kind_ == SortedResult::array ? Value::array(std::move(items)) : Value::string(text);
+  }
+
+  // Where different values may be equal, the ordering has their key after the direction.
+  bool compare_equal(const Value& left, const Value& right) const { return order_.size() > 1 && left[1] == right[1]; }
+
+  Value most_frequent(const Entries& entries) const {
+    const Value* best = entries[0];
+    std::int64_t most = 0, copies = 0;
+    for (std::size_t i = 0; i < entries.size(); ++i) {
+      if (i > 0 && !compare_equal(*entries[i], *entries[i - 1])) copies = 0;
+      copies += copies_of(*entries[i]);
+      if (copies > most) best = entries[i];
+      most = std::max(most, copies);
+    }
+    return (*best)[0];
   }
 
   Value percentile(const Entries& entries) const {

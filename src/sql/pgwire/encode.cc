@@ -3,17 +3,20 @@
 #include <algorithm>
 #include <bit>
 #include <cmath>
+#include <ranges>
 #include <utility>
 
 #include "common/foundation/base/whole_number.h"
 #include "serde/datetime/calendar.h"
 #include "sql/pgwire/message.h"
 #include "sql/pgwire/values.h"
+#include "sql/types/address.h"
 #include "sql/types/array_text.h"
 #include "sql/types/conversion.h"
 #include "sql/types/database_type.h"
 #include "sql/types/interval_value.h"
 #include "sql/types/microseconds.h"
+#include "sql/types/padding.h"
 #include "sql/types/postgres_output.h"
 
 namespace highwater::sql::pg {
@@ -35,7 +38,7 @@ PgResult<void> encode_temporal(std::string& out, const Value& value, const Type&
   const std::int64_t ms = datetime::floor_mod(number, ms_per_day);
   if (format == Format::binary) {
     if (kind == TypeKind::date) append_integer(out, days - epoch_days, 4);
-    if (kind == TypeKind::time) append_integer(out, (ms * 1000) + microseconds, 8);
+    if (kind == TypeKind::time) append_integer(out, ((number == ms_per_day ? number : ms) * 1000) + microseconds, 8);
     if (kind == TypeKind::timestamp) append_integer(out, ((number - epoch_days * ms_per_day) * 1000) + microseconds, 8);
   } else {
     append_typed_output(out, value, type, zone);
@@ -66,20 +69,6 @@ PgResult<void> encode_interval(std::string& out, const Value& value, Format form
   append_integer(out, interval->days, 4);
   append_integer(out, interval->months, 4);
   return {};
-}
-
-bool changes_when_sent(const Type& type) {
-  return type.is(TypeKind::array) ? has_varying_scale(type.element())
-                                  : has_varying_scale(type) || is_captured_duration(type);
-}
-
-Value as_sent(const Value& value, const Type& type) {
-  if (value.is_null()) return value;
-  if (is_captured_duration(type)) return Value::int64(value.as_int() / 1000);
-  if (!type.is(TypeKind::array)) return Value::decimal(significant_digits(value, type));
-  std::vector<Value> items;
-  for (const Value& item : value.items()) items.push_back(as_sent(item, type.element()));
-  return Value::array(std::move(items));
 }
 
 // Digits to the base 10,000, after their count, the weight of the first, the sign and the scale.
@@ -124,6 +113,45 @@ PgResult<void> encode_binary_uuid(std::string& out, std::string_view text) {
   const auto value_of = [](char digit) { return digit <= '9' ? digit - '0' : digit - 'a' + 10; };
   for (std::size_t i = 0; i < digits->size(); i += 2)
     out += static_cast<char>((value_of((*digits)[i]) * 16) + value_of((*digits)[i + 1]));
+  return {};
+}
+
+// The family, the prefix, whether it is a cidr, and the bytes after their count.
+PgResult<void> encode_binary_address(std::string& out, std::string_view text, Oid type) {
+  const std::optional<NetworkAddress> address = NetworkAddress::parse(text);
+  if (!address) return outdated_type(type);
+  out += address->bytes.size() == 4 ? '\2' : '\3';
+  out += static_cast<char>(address->prefix_bits);
+  out += type == oids::cidr ? '\1' : '\0';
+  (out += static_cast<char>(address->bytes.size())) += address->bytes;
+  return {};
+}
+
+// The text is as in 'it''s':1A,2 'fat'. A position has its weight in the two high bits.
+PgResult<void> encode_binary_tsvector(std::string& out, std::string_view text) {
+  std::string words;
+  std::int64_t count = 0;
+  for (; text.starts_with('\''); ++count) {
+    std::size_t at = 1;
+    for (; at < text.size() && (text[at] != '\'' || text.substr(at).starts_with("''")); ++at) {
+      if (text[at] == '\'' || (text[at] == '\\' && at + 1 < text.size())) ++at;
+      words += text[at];
+    }
+    const std::size_t end = std::min(text.find(' ', at), text.size());
+    const std::string_view positions = text.substr(0, end).substr(std::min(at + 2, end));
+    append_integer(words += '\0', positions.empty() ? 0 : std::ranges::count(positions, ',') + 1, 2);
+    for (const auto part : std::views::split(positions, ',')) {
+      std::string_view position(part);
+      const bool has_weight = !position.empty() && position.back() >= 'A' && position.back() <= 'D';
+      const int weight = has_weight ? 'D' - position.back() : 0;
+      position.remove_suffix(has_weight ? 1 : 0);
+      append_integer(words, (weight * 0x4000) + whole_number<std::uint16_t>(position).value_or(0), 2);
+    }
+    text.remove_prefix(std::min(end + 1, text.size()));
+  }
+  if (!text.empty()) return outdated_type(oids::tsvector);
+  append_integer(out, count, 4);
+  out += words;
   return {};
 }
 
@@ -172,8 +200,10 @@ PgResult<void> encode_row(std::string& out, std::span<const PgColumn> columns, s
       std::string json;
       append_typed_output(json, row[i], column.source, {});
       message.sized(json);
-    } else if (changes_when_sent(column.source)) {
-      HW_TRY(encode_sized(out, as_sent(row[i], column.source), column.type, column.format, column.zone));
+    } else if (has_padding(column.source)) {
+      HW_TRY(encode_sized(out, with_padding(row[i], column.source), column.type, column.format, column.zone));
+    } else if (is_captured_duration(column.source) && !row[i].is_null()) {
+      HW_TRY(encode_sized(out, Value::int64(row[i].as_int() / 1000), column.type, column.format, column.zone));
     } else {
       HW_TRY(encode_sized(out, row[i], column.type, column.format, column.zone));
     }
@@ -199,6 +229,8 @@ PgResult<void> encode_value(std::string& out, const Value& value, Oid type, Form
   if (type == oids::interval) return encode_interval(out, value, format);
   if (type == oids::int2 && !std::in_range<std::int16_t>(value.as_int())) return outdated_type(type);
   if (type == oids::uuid && format == Format::binary) return encode_binary_uuid(out, value.as_string());
+  if (type == oids::tsvector && format == Format::binary) return encode_binary_tsvector(out, value.as_string());
+  if (scalar->category == 'I' && format == Format::binary) return encode_binary_address(out, value.as_string(), type);
   if (type == oids::jsonb && format == Format::binary) out += '\1';  // the version of the format
   if (type == oids::character && format == Format::binary) {
     out += value.as_string().empty() ? '\0' : value.as_string()[0];

@@ -69,8 +69,9 @@ std::string list_text(const Value& array, Oid element) {
 std::string constant_text(const Value& value, Oid oid) {
   const Type type = engine_type(oid, value);
   const std::string name = oid == oids::timestamptz ? "TIMESTAMPTZ" : oid == oids::float4 ? "REAL" : type.text();
-  if (value.is_null())
-    return fmt::format("CAST(NULL AS {})", oid == oids::json || oid == oids::jsonb ? type_text(oid) : name);
+  // The engine reads such text, or refuses it.
+  const bool is_read = oid == oids::json || oid == oids::jsonb || (has_binary_text(oid) && oid != oids::uuid);
+  if (value.is_null()) return fmt::format("CAST(NULL AS {})", is_read ? type_text(oid) : name);
   if (const PgType* element = find_element(oid)) {
     if (value.size() > 0) return fmt::format("ARRAY[{}]", list_text(value, element->oid));
     return fmt::format("FILTER(ARRAY[{}], X => FALSE)", constant_text({}, element->oid));  // ARRAY[] has no type
@@ -78,7 +79,7 @@ std::string constant_text(const Value& value, Oid oid) {
   const bool is_text = value.type() == serde::Type::string;  // also a timestamp with microseconds
   const std::string text = quote_string(is_text ? std::string(value.as_string())
                                                 : value_text(value, type) + (oid == oids::timestamptz ? "Z" : ""));
-  if (oid == oids::json || oid == oids::jsonb) return fmt::format("CAST({} AS {})", text, type_text(oid));
+  if (is_read) return fmt::format("CAST({} AS {})", text, type_text(oid));
   if (type.is(TypeKind::string)) return fmt::format("({})", text);
   if (type.is(TypeKind::bytes)) return fmt::format("TO_BYTES({}, 'base64')", text);
   return fmt::format("CAST({} AS {})", text, name);
@@ -100,6 +101,30 @@ PgResult<std::string> interval_text(const Parameter& value) {
                      is_precise ? "us" : "ms");
 }
 
+Position advanced(Position position, std::string_view text) {
+  for (const char byte : text) {
+    position.column += static_cast<std::uint32_t>(count_characters({&byte, 1}));
+    if (byte == '\n') position = {position.line + 1, 1};
+  }
+  return position;
+}
+
+bool precedes(Position left, Position right) {
+  return std::pair(left.line, left.column) < std::pair(right.line, right.column);
+}
+
+// An operator may have the position of its first operand.
+std::string column_name_of(const ExprPtr& expr, const Translation& translation) {
+  const std::string name = implicit_name(expr);
+  const auto constant =
+      std::ranges::upper_bound(translation.constants, expr->position, precedes, &Translation::Constant::end);
+  const bool is_constant = constant != translation.constants.end() && !precedes(expr->position, constant->start);
+  return is_constant && (name != "?COLUMN?" || (expr->kind != ExprKind::logical_and &&
+                                                expr->kind != ExprKind::logical_or && expr->names.empty()))
+             ? constant->name
+             : name;
+}
+
 class Translator {
  public:
   // With `inferred`, which is `types`, it writes placeholders.
@@ -119,8 +144,11 @@ class Translator {
       const std::string_view gap = in_.statement().substr(copied, offset - copied);
       out_.text += gap.contains("/*") ? " " : gap;  // the engine's comments do not nest
       out_.offsets.emplace_back(out_.text.size(), offset);
+      const std::size_t first = in_.position();
+      const bool is_parameter = in_.peek().kind == parameter, is_string = in_.peek().kind == string;
       const PgResult<std::string> text = next();
       if (!text) return pg_error(text.error().code, text.error().text, offset);
+      if (is_parameter || (is_string && in_.position() > first + 1)) note_constant(first, *text);
       out_.text += *text;
       if (out_.text.size() >= max_statement_bytes)
         return pg_error(
@@ -143,6 +171,19 @@ class Translator {
     Oid type;
     Value value;
   };
+
+  // Before `text` is written for the tokens from `first` on, which may end with a cast.
+  void note_constant(std::size_t first, std::string_view text) {
+    const std::size_t after = in_.position();
+    in_.seek(first + 1);
+    const Oid cast = after > first + 1 ? take_cast().value_or(0) : 0;
+    in_.seek(after);
+    const PgType* type = find_element(cast) != nullptr ? find_element(cast) : find_scalar(cast);
+    const Position start = advanced(out_.constants.empty() ? Position{1, 1} : out_.constants.back().end,
+                                    std::string_view(out_.text).substr(constants_end_));
+    out_.constants.push_back({start, advanced(start, text), type != nullptr ? upper_case(type->name) : "?COLUMN?"});
+    constants_end_ = out_.text.size() + text.size();
+  }
 
   // Follows the expression after LIMIT, OFFSET or FETCH FIRST, in which the parser accepts only constants.
   void note_row_count() {
@@ -211,12 +252,32 @@ class Translator {
       brackets_.pop_back();
       return is_list ? "" : "]";
     }
+    if (const std::size_t last = doubled_subquery_end(); last > 0)
+      needless_.insert({in_.position() + 1, in_.position() + last});
+    if (needless_.erase(in_.position()) > 0) {
+      in_.take();
+      return " ";
+    }
     const PgToken& token = in_.take();
     if (token.is_any({"(", ")", "select"})) is_in_list_ = token.is("(") && previous_.is("in");
     if (token.is("[")) brackets_.push_back(false);
     if (token.is("@>")) return " @>";  // the engine's names may end with @
     if (token.text.starts_with('"') && !keeps_case_) return swap_case(token.text);
     return std::string(token.text);
+  }
+
+  // The engine would take `IN ((SELECT ...))` for a list of one value. Returns the distance of the inner closing
+  // parenthesis, or 0.
+  std::size_t doubled_subquery_end() const {
+    if (!previous_.is("in") || !in_.peek().is("(") || !in_.peek(1).is("(") || !in_.peek(2).is_any({"select", "with"}))
+      return 0;
+    std::size_t ahead = 2;
+    for (std::size_t depth = 1; depth > 0; ++ahead) {
+      if (depth > max_nesting || in_.peek(ahead).kind == end) return 0;
+      if (in_.peek(ahead).is("(")) ++depth;
+      if (in_.peek(ahead).is(")")) --depth;
+    }
+    return in_.peek(ahead).is(")") ? ahead - 1 : 0;
   }
 
   // Only a system table keeps its schema.
@@ -265,6 +326,9 @@ class Translator {
     return (find_element(type) != nullptr ? find_element(type)->oid : type) == oids::interval;
   }
 
+  // ARRAY[...] after ELSE gives the column its name, which a cast does not.
+  bool would_name_case(Oid type) const { return is_query_ && previous_.is("else") && find_element(type) != nullptr; }
+
   // Drivers that write values into the statement use casts that the engine lacks or reads differently.
   PgResult<std::string> string_literal() {
     const PgToken& token = in_.take();
@@ -278,7 +342,7 @@ class Translator {
     if (trimmed(out_.text).ends_with("->") || trimmed(out_.text).ends_with("->>")) in_.accept_all({"::", "text"});
     const std::size_t after = in_.position();
     if (const std::optional<Oid> type = take_cast();
-        type && type != oids::text && !has_objects(*type) && !has_intervals(*type)) {
+        type && type != oids::text && !has_objects(*type) && !has_intervals(*type) && !would_name_case(*type)) {
       const PgResult<Value> value = decode_value(token.value, *type, Format::text, zone_);
       if (value) return ' ' + operand_text({*type, *value}, true);
       if (!Type(kind_of(*type)).is_temporal()) return std::unexpected(value.error());
@@ -473,10 +537,12 @@ class Translator {
   bool is_query_ = false;    // or a view
   bool is_in_list_ = false;  // directly within IN (...)
   PgToken previous_;
-  int row_count_depth_ = -1;     // the open parentheses and CASEs of such a count; -1 outside one
-  std::vector<bool> brackets_;   // for each open one: whether it has become the list of IN
-  std::set<std::size_t> seen_;   // parameters
-  std::set<std::size_t> texts_;  // those that were first compared with a literal
+  int row_count_depth_ = -1;        // the open parentheses and CASEs of such a count; -1 outside one
+  std::vector<bool> brackets_;      // for each open one: whether it has become the list of IN
+  std::set<std::size_t> seen_;      // parameters
+  std::set<std::size_t> texts_;     // those that were first compared with a literal
+  std::size_t constants_end_ = 0;   // in the text
+  std::set<std::size_t> needless_;  // the positions of parentheses that are left out
   Translation out_;
 };
 
@@ -490,11 +556,9 @@ PgError Translation::error_of(const Error& error) const {
   Position position{1, 1};
   std::size_t at = 0;
   for (const auto& [here, original] : offsets) {
-    for (; at < here; ++at) {
-      position.column += static_cast<std::uint32_t>(count_characters({&text[at], 1}));
-      if (text[at] == '\n') position = {position.line + 1, 1};
-    }
-    if (std::pair(position.line, position.column) > std::pair(error.position.line, error.position.column)) break;
+    position = advanced(position, std::string_view(text).substr(at, here - at));
+    at = here;
+    if (precedes(error.position, position)) break;
     converted.offset = original;
   }
   return converted;
@@ -509,7 +573,7 @@ PgResult<Translation> translate_with_placeholders(PgTokens in, std::span<Oid> ty
   return Translator(std::move(in), types, {}, types, {}).run();
 }
 
-std::vector<PgColumn> result_columns(const Query& query, const Columns& columns) {
+std::vector<PgColumn> result_columns(const Query& query, const Columns& columns, const Translation& translation) {
   const bool has_items =
       query.select.size() == columns.size() && std::ranges::all_of(query.select, [](const SelectItem& item) {
         return item.kind == SelectItem::Kind::expression;
@@ -518,7 +582,7 @@ std::vector<PgColumn> result_columns(const Query& query, const Columns& columns)
   for (std::size_t i = 0; i < columns.size(); ++i) {
     const Type& type = columns[i].type;
     const bool is_unnamed = has_items && query.select[i].alias.empty();
-    const std::string name = is_unnamed ? implicit_name(query.select[i].expr) : columns[i].name;
+    const std::string name = is_unnamed ? column_name_of(query.select[i].expr, translation) : columns[i].name;
     result.push_back({swap_case(name.substr(0, name.find(repeated_name_mark))), oid_of(type), modifier_of(type), type});
   }
   return result;

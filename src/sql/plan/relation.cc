@@ -12,7 +12,9 @@
 #include "sql/types/collation.h"
 #include "sql/types/database_type.h"
 #include "sql/types/interval_value.h"
+#include "sql/types/padding.h"
 #include "sql/types/planner_casts.h"
+#include "sql/types/scales.h"
 
 namespace highwater::sql {
 namespace {
@@ -101,6 +103,13 @@ SqlResult<RelationPtr> group_by_equality(const RelationPtr& input, const Query& 
   Exprs columns = query.group_by, aggregates = calls;
   for (std::size_t i = 0; i < columns.size(); ++i) {
     by_keys.group_by[i] = equality_key(columns[i], *input, context);
+    // A stored key has a numeric filled up.
+    if (context.use != QueryUse::pull && context.rules.expressions.keeps_scales()) {
+      HW_ASSIGN(const BoundExpr bound, context.bind(columns[i], *input));
+      if (has_varying_scale(bound.type())) {
+        HW_ASSIGN(by_keys.group_by[i], cast_to(columns[i], bound.type().with_database_type({})));
+      }
+    }
     if (by_keys.group_by[i] == columns[i]) continue;
     columns[i] = make_call("MIN", {columns[i]}, columns[i]->position);
     if (!contains_expr(aggregates, *columns[i])) aggregates.push_back(columns[i]);
@@ -157,6 +166,13 @@ SqlResult<BoundExpr> RelationContext::bind(const ExprPtr& expr, const RelationNo
   HW_ASSIGN(BoundExpr bound, bind_expression(*expr, scope(input.row)));
   const Expr* call = input.changes && !rules.keeps_record_keys ? varying_call(*expr, input, catalog) : nullptr;
   if (call == nullptr) return bound;
+  if (call->text == "NOW")
+    return invalid(
+        "NOW cannot be used on a table here, nor can CURRENT_DATE or AGE of one time, because a stored row is not "
+        "computed again as time passes. "
+        "Select the column, and compute this when you read the result. In WHERE, compare a value with the clock alone, "
+        "as in born + INTERVAL '18 years' > CURRENT_DATE.",
+        call->position);
   return invalid(fmt::format("{} cannot be used on a table here, because its result can differ between calls, and a "
                              "changed row must be retracted with its original values.",
                              call->text),
@@ -183,7 +199,8 @@ Layout with_union_types(const Layout& branch, const RelationNode& all) {
   for (std::size_t i = 0; i < branch.size(); ++i) {
     const std::optional<Slot> common = all.row.find(*branch.expr(i));
     const bool is_captured =
-        common && (is_captured_type(common->type) || is_captured_type(branch.type(i)) ||
+        common && (is_captured_type(common->type) || is_captured_type(branch.type(i)) || has_padding(branch.type(i)) ||
+                   has_padding(common->type) ||
                    (has_text(common->type) && common->type.collation() != branch.type(i).collation()));
     row.add(branch.expr(i), is_captured ? common->type : branch.type(i));
     has_captured = has_captured || is_captured;
@@ -195,9 +212,6 @@ ExprPtr equality_key(const ExprPtr& expr, const RelationNode& input, const Relat
   if (!context.rules.expressions.is_postgres) return expr;
   const Scope scope = context.scope(input.row);
   const SqlResult<BoundExpr> bound = bind_expression(*expr, scope);
-  const auto has_spellings = [](const Type& it) {
-    return is_json_text(it) || is_calendar_interval(it) || (is_text(it) && ignores_spelling(it.collation().name));
-  };
   if (!bound || !has_spellings(bound->type())) return expr;
   return sort_expression(expr, scope).value_or(expr);
 }
@@ -213,7 +227,7 @@ SqlResult<void> check_sortable(const RowNumber& window, const RelationNode& inpu
   }
   for (const SortItem& item : window.order_by) {
     HW_ASSIGN(const BoundExpr bound, context.bind(item.expr, input));
-    if (bound.type().is_nested())
+    if (bound.type().is_nested() && !(context.rules.expressions.orders_arrays() && is_plain_array(bound.type())))
       return invalid(fmt::format("Values of type {} cannot be ordered.", bound.type().text()), item.expr->position);
   }
   return {};
@@ -271,6 +285,7 @@ std::vector<Comparison> comparisons_in(const Exprs& terms) {
 
 SqlResult<ExprPtr> cast_to(const ExprPtr& expr, const Type& type) {
   if (type.has_microseconds()) return cast_to_time_type(expr, type);
+  if (has_varying_scale(type)) return cast_to_numeric(expr, type);
   HW_ASSIGN(const TypeName name, parse_type(type.text()));
   return make_expr(
       {.kind = ExprKind::cast, .args = {expr}, .type = std::make_shared<TypeName>(name), .position = expr->position});

@@ -6,8 +6,11 @@
 
 #include "sql/plan/event_time.h"
 #include "sql/plan/standard_relations.h"
+#include "sql/types/collation.h"
 #include "sql/types/database_type.h"
+#include "sql/types/padding.h"
 #include "sql/types/planner_casts.h"
+#include "sql/types/scales.h"
 
 namespace highwater::sql {
 namespace {
@@ -26,19 +29,26 @@ Type with_common_database_type(const Type& common, const Type& first, const Type
   if (common.is(TypeKind::timestamp) && has(is_instant)) return with_precision_of(instant_type(), common);
   if (common.is(TypeKind::timestamp))
     return with_precision_of(has(is_plain) ? Type(TypeKind::timestamp) : local_time_type(), common);
-  if (common.is(TypeKind::decimal) && has(is_calendar_interval)) return calendar_interval_type();
   if (common.is(TypeKind::bigint) && has(is_duration)) return duration_type();
   if (common.is(TypeKind::float64)) return has(is_plain) ? Type(TypeKind::float64) : real_type();
   return common;
 }
 
 SqlResult<ExprPtr> in_union_type(const ExprPtr& expr, const Type& own, const Type& type, const Rules& rules) {
+  if (has_own_padding(own) && !has_own_padding(type)) return cast_by_name(expr, "TEXT");
+  // A choice between a char(n) and a literal has that type.
+  if (has_own_padding(type) && is_padded_text(own) && !has_own_padding(own))
+    return make_operator(ExprKind::searched_case, {make_literal(ExprKind::boolean_literal, "true"), expr,
+                                                   make_literal(ExprKind::string_literal, "")});
+  if (rules.expressions.keeps_scales() && has_varying_scale(type.is(TypeKind::array) ? type.element() : type))
+    return own == type && contains_varying_scale(own) ? expr : cast_to_numeric(expr, type);
+  if (is_cidr(own) && own != type && is_address(type)) return cast_by_name(expr, "INET");
   if (is_calendar_interval(type) || is_precise_time(type) || (is_precise_time(own) && type.is(TypeKind::timestamp)))
     return own.database_type() == type.database_type() ? expr : cast_to_time_type(expr, type);
   if (type.has_microseconds())
     return own == type && is_instant(own) == is_instant(type) ? expr : cast_to_time_type(expr, type);
   const bool is_marked = is_instant(type) || is_duration(type) || is_real(type) || is_real(own);
-  if (!rules.expressions.is_postgres || !is_marked) return own == type ? expr : cast_to(expr, type);
+  if (!rules.expressions.is_postgres || !is_marked) return own.has_form_of(type) ? expr : cast_to(expr, type);
   if (own == type && own.database_type() == type.database_type()) return expr;
   const char* name = is_instant(type)    ? "TIMESTAMPTZ"
                      : is_duration(type) ? "INTERVAL"
@@ -67,6 +77,7 @@ void unify_union_precision(Type& precise, Type& other) {
 SqlResult<std::vector<Type>> union_types(const std::vector<BoundQuery>& branches, const RelationContext& context) {
   std::vector<Type> types(branches[0].analysis.columns.size());
   std::vector<bool> has_only_literals(types.size());
+  std::vector<Type> first_types(types.size());  // but for those of literals
   for (const BoundQuery& branch : branches) {
     const std::vector<ResultColumn>& columns = branch.analysis.columns;
     if (columns.size() != types.size()) {
@@ -79,10 +90,15 @@ SqlResult<std::vector<Type>> union_types(const std::vector<BoundQuery>& branches
       Type own = bound.type();
       // A quoted label takes the enum of the other branches.
       const bool is_quoted = columns[i].expr->kind == ExprKind::string_literal;
+      if (!is_quoted && first_types[i].is(TypeKind::null)) first_types[i] = own;
       if (is_quoted && is_enum(types[i])) own = types[i];
       if (has_only_literals[i] && is_enum(own)) types[i] = own;
       if (!own.is(TypeKind::null))
         has_only_literals[i] = is_quoted && (has_only_literals[i] || types[i].is(TypeKind::null));
+      if (context.rules.expressions.is_postgres) {
+        if (own.is(TypeKind::date) && types[i].is(TypeKind::timestamp)) own = types[i];
+        if (types[i].is(TypeKind::date) && own.is(TypeKind::timestamp)) types[i] = own;
+      }
       unify_union_precision(types[i], own);
       unify_union_precision(own, types[i]);
       const std::optional<Type> common = common_type(types[i], own);
@@ -91,9 +107,15 @@ SqlResult<std::vector<Type>> union_types(const std::vector<BoundQuery>& branches
                                    bound.type().text()),
                        columns[i].expr->position);
       }
-      types[i] = context.rules.expressions.is_postgres ? with_common_database_type(*common, types[i], own) : *common;
+      const Type earlier = types[i];
+      types[i] = context.rules.expressions.is_postgres ? with_common_database_type(*common, earlier, own) : *common;
+      if (context.rules.expressions.keeps_scales()) types[i] = holding_scales(holding_scales(types[i], earlier), own);
     }
   }
+  for (std::size_t i = 0; i < types.size(); ++i)
+    if (context.rules.expressions.is_postgres && !context.rules.layout.has_utf16_order &&
+        is_padded_text(first_types[i]) && is_text(types[i]) && types[i].database_type() == DatabaseType())
+      types[i] = types[i].with_database_type(own_padding());
   for (Type& type : types)
     if (type.is(TypeKind::null) && is_postgres_pull(context)) type = TypeKind::string;
   return types;
@@ -101,8 +123,7 @@ SqlResult<std::vector<Type>> union_types(const std::vector<BoundQuery>& branches
 
 // A number gets no limit on its digits, so that it can widen the union's type.
 SqlResult<ExprPtr> quoted_value_as(const ExprPtr& quoted, const Type& type) {
-  if (is_json_text(type)) return cast_by_name(quoted, is_jsonb(type) ? "JSONB" : "JSON");
-  if (is_uuid(type) || is_smallint(type)) return cast_by_name(quoted, is_uuid(type) ? "UUID" : "SMALLINT");
+  if (const std::string_view name = captured_type_name(type); !name.empty()) return cast_by_name(quoted, name);
   if (is_interval_type(type)) return cast_by_name(quoted, "INTERVAL");
   if (is_instant(type) || is_precise_instant(type)) return cast_by_name(quoted, "TIMESTAMPTZ");
   if (is_precise_time(type)) return cast_by_name(quoted, "TIMESTAMP");
@@ -221,7 +242,8 @@ SqlResult<BoundQuery> unite(const std::vector<BoundQuery>& written, const Relati
   if (!context.rules.expressions.has_text_types) {
     const Layout first = std::exchange(node.row, {});
     for (std::size_t i = 0; i < names.size(); ++i)
-      node.row.add(names[i], is_captured_type(types[i]) || is_captured_type(first.type(i))
+      node.row.add(names[i], is_captured_type(types[i]) || is_captured_type(first.type(i)) ||
+                                     has_padding(first.type(i)) || has_padding(types[i])
                                  ? types[i]
                                  : first.type(i).with_collation(types[i].collation()));
   }

@@ -3,8 +3,10 @@
 
 #include <algorithm>
 #include <map>
+#include <utility>
 
 #include "sql/plan/event_time.h"
+#include "sql/types/interval_value.h"
 
 namespace highwater::sql {
 namespace {
@@ -61,6 +63,13 @@ class StepBuilder {
     HW_ASSIGN(Flow flow, build_all(node));
     const Exprs all = node.row.expressions();
     const Exprs key(all.begin(), all.begin() + static_cast<std::ptrdiff_t>(key_width));
+    // An interval has the form of the result's topic by now, which reading it as an interval would undo.
+    const Layout typed = std::exchange(flow.row, {});
+    for (std::size_t i = 0; i < typed.size(); ++i) {
+      const Type& type = typed.type(i);
+      const Type text = type.is_nested() ? Type::array(TypeKind::string) : Type(TypeKind::string);
+      flow.row.add(typed.expr(i), is_interval_text(type) || has_interval_texts(type) ? text : type);
+    }
     HW_TRY(exchange(flow, key, all, {.topic = node.is_placed_by(key) ? "" : "latest"}));
     add(flow, LatestStep{"latest", expiry_of(key, node)});
     return {};
@@ -233,7 +242,10 @@ class StepBuilder {
       if (call->text == "MIN" || call->text == "MAX") {
         bound.extreme = call->text == "MIN" ? GroupCall::Extreme::minimum : GroupCall::Extreme::maximum;
       } else if (is_distinct) {
-        for (BoundExpr& argument : bound.aggregate.arguments) argument = argument.as_key();
+        // Other functions show the scale of a value.
+        for (BoundExpr& argument : bound.aggregate.arguments)
+          if (call->text == "COUNT") argument = argument.as_key();
+        HW_ASSIGN(bound.distinct_keys, bind_distinct_keys(bound.aggregate.arguments, context_.rules.expressions));
         bound.distinct_set = distinct_sets.try_emplace(to_sql(call->args), result.size()).first->second;
       }
       result.push_back(std::move(bound));

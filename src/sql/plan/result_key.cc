@@ -6,6 +6,7 @@
 #include "sql/plan/ksql_rules.h"
 #include "sql/plan/standard_relations.h"
 #include "sql/types/planner_casts.h"
+#include "sql/types/scales.h"
 
 namespace highwater::sql {
 namespace {
@@ -166,7 +167,10 @@ class ResultKeyChooser {
     const Type& own = bound->type();
     const Column* target = context_.sink != nullptr ? context_.sink->find(column.name) : nullptr;
     const Type wanted = target != nullptr ? target->type : own;
-    if (is_interval_type(own) && (target != nullptr ? is_interval_text(wanted) : is_calendar_interval(own))) {
+    const bool is_new_list = is_plain_array(own) && !context_.rules.layout.has_millisecond_times;
+    const Type& scalar = is_new_list ? own.element() : own;
+    if (is_interval_type(scalar) &&
+        (target != nullptr ? is_interval_text(wanted) || has_interval_texts(wanted) : is_calendar_interval(scalar))) {
       column.expr = cast_by_name(column.expr, interval_text_cast);
     } else if ((is_duration(own) && is_calendar_interval(wanted)) ||
                (own.is(TypeKind::timestamp) && is_precise_time(wanted))) {
@@ -186,7 +190,7 @@ class ResultKeyChooser {
     const Column* target = context_.sink != nullptr ? context_.sink->find(column.name) : nullptr;
     if (target == nullptr || !target->type.is(TypeKind::decimal) || is_calendar_interval(target->type)) return {};
     HW_ASSIGN(const BoundExpr bound, context_.bind(column.expr, *input_));
-    if (!bound.type().is_numeric() || bound.type() == target->type) return {};
+    if (!bound.type().is_numeric() || bound.type().has_form_of(target->type)) return {};
     if (common_type(bound.type(), target->type) == target->type ||
         (is_literal(*column.expr) && evaluate_as(*column.expr, target->type))) {
       HW_ASSIGN(column.expr, cast_to(column.expr, target->type));
@@ -244,12 +248,17 @@ SqlResult<void> add_result_steps(const BoundQuery& bound, const RelationContext&
   }
   const bool is_table = plan.analysis.kind == SourceKind::table;
   const bool keeps_null_key = context.sink != nullptr ? context.sink->holds_null_key() : context.rules.null_is_group();
-  plan.steps.push_back({.operation = ResultStep{is_table && is_persistent, is_table && keeps_null_key},
+  ResultStep step{is_table && is_persistent, is_table && keeps_null_key};
+  for (std::size_t i = 0; is_persistent && i < bound.key.columns.size(); ++i)
+    if (contains_varying_scale(result->row.type(i))) step.numeric_keys.emplace_back(i, result->row.type(i));
+  step.copies_keys = !context.rules.layout.has_full_scales;
+  const std::size_t copies = step.copies_keys ? step.numeric_keys.size() : 0;
+  plan.steps.push_back({.operation = std::move(step),
                         .inputs = {plan.steps.size() - 1},
                         .kind = plan.analysis.kind,
                         .partitioning = {nullptr, plan.window},
                         .key_width = bound.key.columns.size(),
-                        .width = all.size() - first_value,
+                        .width = copies + all.size() - first_value,
                         .schema = schema_text(plan.columns)});
   return {};
 }

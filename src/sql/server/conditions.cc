@@ -8,9 +8,14 @@
 #include <utility>
 
 #include "common/io/linux/wait.h"
+#include "serde/cdc/capture_status.h"
 #include "serde/datetime/calendar.h"
 #include "sql/engine/compatibility.h"
+#include "sql/engine/rebuild.h"
+#include "sql/formats/change_event_format.h"
+#include "sql/plan/generated_columns.h"
 #include "sql/plan/name_scope.h"
+#include "sql/types/sort_keys.h"
 
 namespace highwater::sql {
 namespace {
@@ -24,15 +29,26 @@ constexpr int max_followed_views = 6;
 
 using ColumnNames = AnswerCheck::ColumnNames;
 
-ColumnNames named_columns(const Query* select) {
+// Returns false if the query may also read columns that it does not name.
+bool add_named_columns(const Query& query, std::set<std::string>& names, std::set<std::string>& aliases) {
   const auto is_star = [](const SelectItem& item) { return item.kind == SelectItem::Kind::all_columns; };
-  if (select == nullptr || has_subquery(*select) || !select->joins.empty() ||
-      std::ranges::any_of(select->select, is_star))
-    return std::nullopt;
-  std::set<std::string> names;
-  for (const ExprPtr& column : columns_in(expressions_of(*select))) names.insert(column->text);
+  const auto is_plain = [&](const Relation& it) {
+    aliases.insert(it.alias);
+    return !it.is_source() || it.column_names.empty();
+  };
+  for (const ExprPtr& column : columns_in(own_expressions(query))) names.insert(column->text);
+  for (const Join& join : query.joins) names.insert(join.using_columns.begin(), join.using_columns.end());
+  return query.with.empty() && std::ranges::none_of(query.select, is_star) && is_plain(query.from) &&
+         std::ranges::all_of(query.joins, is_plain, &Join::right) &&
+         std::ranges::all_of(inputs_of(query), [&](const Query* it) { return add_named_columns(*it, names, aliases); });
+}
+
+ColumnNames named_columns(const Query* select) {
+  std::set<std::string> names, aliases;
+  if (select == nullptr || !add_named_columns(*select, names, aliases)) return std::nullopt;
   // The name of a table stands for its whole row.
-  return names.contains(select->from.alias) ? std::nullopt : std::optional(std::move(names));
+  const bool has_row = std::ranges::any_of(aliases, [&](const std::string& it) { return names.contains(it); });
+  return has_row ? std::nullopt : std::optional(std::move(names));
 }
 
 // Those of a source that decide the rows of the plan's result, and the values of its `wanted` columns.
@@ -62,6 +78,16 @@ ColumnNames input_columns(const Plan& plan, const Source& source, const ColumnNa
   return unexplained.empty() && std::ranges::includes(read, names) ? names : read;
 }
 
+// Those that the events of a captured table must have. A generated column is computed from others.
+std::set<std::string> event_columns(const Source& table, const ColumnNames& used) {
+  Columns read = table.columns;
+  std::erase_if(read, [&](const Column& it) { return used && !used->contains(it.name); });
+  std::set<std::string> names;
+  for (const Column& column : with_generation_inputs(table, std::move(read)))
+    if (column.generation.expression.empty()) names.insert(column.name);
+  return names;
+}
+
 std::string fault_predicate(const Fault& fault, const Source* input) {
   const std::string of_input = input != nullptr ? " of " + quote_identifier(input->name) : "";
   if (fault.kind == Fault::Kind::record) return "cannot read a record" + of_input;
@@ -77,7 +103,7 @@ std::string fault_remedy(const Fault& fault, const Source* input, const Source& 
     return fmt::format("{}o answer without such records, run: {}", fault.id != 0 ? "Write the row again. Or, t" : "T",
                        skip);
   if (fault.kind == Fault::Kind::value && input != nullptr) return "To answer despite such values, run: " + skip;
-  return fmt::format("{} To count such values as NULL instead, run: {}",
+  return fmt::format("{} To answer without such values instead, run: {}",
                      fault.kind == Fault::Kind::rows ? "Correct or delete the row."
                                                      : "Replace the query by one that avoids the error.",
                      skip);
@@ -198,6 +224,15 @@ void AnswerCheck::add_faults(const PersistentQuery& query, const Faults& faults,
       continue;
     }
     const std::string_view cause(fault.text.data(), fault.text.find_last_not_of('.') + 1);
+    if (cause.contains(unplaced_label)) {
+      found.push_back(
+          {Finding::Kind::partial,
+           fmt::format("Query {} has to order a label that its enum does not have yet. Some seconds after "
+                       "ALTER TYPE has added one, the query is rebuilt. Otherwise check the labels that it names.",
+                       query.id),
+           Finding::Wait::helps});
+      continue;
+    }
     const bool has_cause = !fault.text.empty() && session_.rights().to_read(*query.plan).has_value();
     found.push_back({Finding::Kind::wrong, fmt::format("Query {} {}{}{}{}. {}", query.id, fault_predicate(fault, input),
                                                        fault.place, has_cause ? ": " : "", has_cause ? cause : "",
@@ -229,13 +264,11 @@ void AnswerCheck::add_gaps(const Source& table, const PersistentQuery* reader, c
                            Findings& found) const {
   // A stream claims no more than the events that its topic has.
   if (table.kind != SourceKind::table || table.derived) return;
+  add_lost_columns(table, reader, found);
   const std::vector<ConnectorGap> gaps = session_.backend.captures.gaps_of(table.topic);
   if (gaps.empty()) return;
-  ColumnNames columns = table.has_envelope ? columns_used(table, reader, 0) : std::nullopt;
-  if (table.has_envelope && !columns) {
-    columns.emplace();
-    for (const Column& column : table.columns) columns->insert(column.name);
-  }
+  const ColumnNames columns =
+      table.has_envelope ? ColumnNames(event_columns(table, columns_used(table, reader, 0))) : std::nullopt;
   // A query has no row from an earlier topic with this name.
   cdc::Replacement start{{reader != nullptr ? property_or(reader->topic_ids, table.topic, "") : "", {}}, INT64_MAX};
   if (faults != nullptr && faults->replacements.contains(table.topic)) start = faults->replacements.at(table.topic);
@@ -255,6 +288,39 @@ void AnswerCheck::add_gaps(const Source& table, const PersistentQuery* reader, c
     found.push_back(
         {Finding::Kind::partial, std::move(text), is_stopped ? Finding::Wait::may_help : Finding::Wait::helps});
   }
+}
+
+// The columns whose values are not the database's.
+void AnswerCheck::add_lost_columns(const Source& table, const PersistentQuery* reader, Findings& found) const {
+  if (!table.has_envelope || skips_errors(table)) return;
+  for (const Column& column : table.columns) {
+    const std::string_view type = session_.backend.captured_types.new_type_of(table.topic, column);
+    if (type.empty() && !is_interval_length(column.type)) continue;
+    if (!event_columns(table, columns_used(table, reader, 0)).contains(column.name)) continue;
+    const bool is_named = require(*session_.user, api::AclOperation::read, table.topic).has_value();
+    const std::string name =
+        is_named ? quote_identifier(table.name) + "." + quote_identifier(column.name) : "an upstream column";
+    std::string text =
+        type.empty()
+            ? fmt::format("The events of {} have the lengths of intervals, without their months and days. {}.", name,
+                          cdc::exact_intervals_remedy)
+            : fmt::format(
+                  "The database has changed {} to {}. Drop the table and its views, and create them again with the "
+                  "new type.",
+                  name, is_named ? type : "another type");
+    if (is_named) text += " To answer with these values instead, run: " + skip_statement(table);
+    found.push_back({Finding::Kind::wrong, std::move(text)});
+  }
+}
+
+void AnswerCheck::add_lost_label(const PersistentQuery& query, Findings& found) const {
+  const std::string label = find_lost_label(query, session_.engine());
+  if (label.empty()) return;
+  const bool is_named = session_.rights().to_describe(query) && session_.rights().to_read(*query.plan);
+  found.push_back(
+      {Finding::Kind::wrong,
+       fmt::format("{} names {}, which the database has renamed or removed. Replace it by one with the present label.",
+                   subject(query), is_named ? "the label " + label : "a label")});
 }
 
 void AnswerCheck::add_trouble(const Source& input, Findings& found) const {
@@ -284,6 +350,7 @@ AnswerCheck::Findings AnswerCheck::find() {
     QueryHealth health = backend.queries.health(*query);
     FaultsPtr faults = backend.answers.faults_of(*query, health, *session_.state);
     for (const AliasedSource& read : query->plan->analysis.sources) add_gaps(*read.source, query, faults.get(), found);
+    add_lost_label(*query, found);
     states.emplace_back(std::move(health), std::move(faults));
   }
   if (!since_) since_ = io::read_monotonic();
@@ -329,15 +396,17 @@ SqlResult<std::string> AnswerCheck::before_rows(const std::function<bool()>& goe
   const Instant began = io::read_monotonic();
   const Instant short_deadline = io::deadline_after(short_answer_wait);
   const Instant deadline = io::deadline_after(session_.backend.settings.pull_timeout);
-  for (;; follow_state()) {
+  for (bool has_awaited_fill = false;; follow_state()) {
     const Findings found = find();
     const auto has = [&](Finding::Kind kind, Finding::Wait wait) {
       return std::ranges::any_of(found, [&](const Finding& it) { return it.kind == kind && it.wait == wait; });
     };
     const bool is_early = !io::has_passed(short_deadline);
     bool waits = has(partial, may_help) ? is_early : has(partial, helps);
+    // A fill covers the input as of its start, so whoever has waited for it also waits for the round after it.
+    has_awaited_fill = has_awaited_fill || has(partial, helps);
     // ksqlDB's clients poll, and a stopped input keeps the answer old anyway.
-    waits = waits || (is_early && !is_ksql_ && has(old, may_help) && !has(old, is_useless));
+    waits = waits || ((is_early || has_awaited_fill) && !is_ksql_ && has(old, may_help) && !has(old, is_useless));
     if (!waits || has(partial, is_useless) || (has(wrong, is_useless) && !is_ksql_) || io::has_passed(deadline))
       return verdict(found);
     if (!goes_on()) return invalid("The query was closed.");
@@ -404,13 +473,6 @@ std::vector<std::string> capture_warnings(const Session& session, const Statemen
     warnings.push_back(session.backend.captures.ensure_reports(
         topic, session.backend.context.requires_login() ? session.clients.get() : nullptr));
   return warnings;
-}
-
-std::string notice_name(std::string name) {
-  constexpr std::size_t max_bytes = 200;
-  name.resize(std::min(name.size(), max_bytes));
-  std::ranges::replace_if(name, [](char letter) { return letter < ' ' || letter > '~'; }, '?');
-  return name;
 }
 
 }  // namespace highwater::sql

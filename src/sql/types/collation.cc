@@ -10,13 +10,14 @@
 #include <algorithm>
 #include <array>
 #include <cctype>
-#include <clocale>
 #include <cstdint>
 #include <cstring>
 #include <memory>
-#include <type_traits>
 
 #include "common/foundation/base/utf8.h"
+#include "sql/types/interval_value.h"
+#include "sql/types/libc_weights.h"
+#include "sql/types/padding.h"
 
 namespace highwater::sql {
 namespace {
@@ -25,11 +26,6 @@ constexpr std::string_view icu_suffix = "-x-icu";
 constexpr std::string_view loose_icu_suffix = "-x-icu-loose";
 constexpr std::size_t max_collation_name = 100;
 constexpr std::uint32_t replacement_character = 0xFFFD;
-
-bool is_mysql_collation(std::string_view name) {
-  return std::ranges::any_of(std::array{"_ci", "_cs", "_ks", "_w2", "_bin"},
-                             [&](const char* end) { return name.ends_with(end); });
-}
 
 bool compares_bytes(std::string_view name) {
   return name == byte_collation || name == "POSIX" || name == "ucs_basic" || name == "pg_c_utf8" ||
@@ -63,23 +59,6 @@ Result<Collator::Mapping> icu_weights(const std::string& locale, UColAttributeVa
                                                           static_cast<std::int32_t>(room))));
     }
     key.resize(std::strlen(key.c_str()));
-    return key;
-  };
-}
-
-// Rows are in UTF-8, whatever the database's encoding is.
-Result<Collator::Mapping> libc_weights(std::string_view name) {
-  const std::string wanted = fmt::format("{}.UTF-8{}", name.substr(0, name.find_first_of(".@")),
-                                         name.substr(std::min(name.find('@'), name.size())));
-  const locale_t opened = newlocale(LC_COLLATE_MASK, wanted.c_str(), nullptr);
-  if (opened == nullptr) return failure(fmt::format("its host lacks the locale {}", wanted));
-  return [locale = std::shared_ptr<std::remove_pointer_t<locale_t>>(opened, freelocale)](std::string_view text) {
-    const std::string terminated(text);
-    std::string key((8 * text.size()) + 16, 0);
-    for (std::size_t room = 0; key.size() > room;) {
-      room = key.size();
-      key.resize(strxfrm_l(key.data(), terminated.c_str(), room + 1, locale.get()));
-    }
     return key;
   };
 }
@@ -130,6 +109,10 @@ std::uint32_t capital_of(std::uint32_t point) {
   return static_cast<std::uint32_t>(u_toupper(static_cast<UChar32>(point)));
 }
 
+std::uint32_t small_letter_of(std::uint32_t point) {
+  return static_cast<std::uint32_t>(u_tolower(static_cast<UChar32>(point)));
+}
+
 // Symbols above U+FFFF differ in the Unicode Collation Algorithm.
 std::uint32_t base_letter(std::uint32_t point) { return point > 0xFFFF ? point : general_weight(point); }
 
@@ -145,6 +128,19 @@ Collator::Mapping of_characters(std::uint32_t (*weight)(std::uint32_t)) {
   };
 }
 
+// Any other byte is no letter, so it also ends a word.
+std::string with_ascii_case(std::string_view text, WantedCase wanted) {
+  std::string result;
+  bool is_in_word = false;
+  for (const char byte : text) {
+    const bool is_upper = byte >= 'A' && byte <= 'Z', is_lower = byte >= 'a' && byte <= 'z';
+    const bool wants_upper = wanted == WantedCase::upper || (wanted == WantedCase::title && !is_in_word);
+    result += (wants_upper ? is_lower : is_upper) ? static_cast<char>(byte ^ ('a' - 'A')) : byte;
+    is_in_word = is_upper || is_lower || (byte >= '0' && byte <= '9');
+  }
+  return result;
+}
+
 // BYTES are compared as signed numbers.
 void flip_signs(std::string& bytes) {
   for (char& byte : bytes) byte = static_cast<char>(byte ^ '\x80');
@@ -155,7 +151,7 @@ void flip_signs(std::string& bytes) {
 bool is_text(const Type& type) {
   using enum DatabaseType::Kind;
   const DatabaseType::Kind kind = type.database_type().kind;
-  return type.is(TypeKind::string) && (kind <= padded || kind == caseless || kind == mysql_text);
+  return type.is(TypeKind::string) && (kind <= padded || kind == citext || kind == mysql_text || kind == mysql_enum);
 }
 
 // As in MySQL, a binary collation wins a tie. PostgreSQL refuses one.
@@ -164,9 +160,27 @@ Collation prevailing(const Collation& left, const Collation& right) {
   return right.origin > left.origin || (right.origin == left.origin && right.name.ends_with("_bin")) ? right : left;
 }
 
+bool is_mysql_collation(std::string_view name) {
+  return std::ranges::any_of(std::array{"_ci", "_cs", "_ks", "_w2", "_bin"},
+                             [&](const char* end) { return name.ends_with(end); });
+}
+
 bool ignores_spelling(std::string_view collation) {
   return !collation.empty() && !compares_bytes(collation) &&
          (collation.ends_with(loose_icu_suffix) || is_mysql_collation(collation));
+}
+
+bool lacks_collation(const Type& type) {
+  const DatabaseType::Kind kind = type.database_type().kind;
+  return (kind == DatabaseType::Kind::mysql_text || kind == DatabaseType::Kind::mysql_enum) && is_text(type) &&
+         (type.collation().name.empty() || type.collation().origin == Collation::Origin::database);
+}
+
+bool has_spellings(const Type& type) {
+  const Type& scalar = scalar_of(type);
+  if (is_mysql_enum(scalar)) return false;
+  return is_json_text(scalar) || is_calendar_interval(scalar) || is_citext(scalar) || lacks_collation(scalar) ||
+         has_own_padding(scalar) || (is_text(scalar) && ignores_spelling(scalar.collation().name));
 }
 
 std::string collation_library_versions() {
@@ -174,6 +188,8 @@ std::string collation_library_versions() {
 }
 
 Collator::Mapping case_mapping(std::string_view collation, WantedCase wanted) {
+  if (collation == byte_collation || collation == "POSIX" || collation == "ucs_basic" || collation.ends_with(".ASCII"))
+    return [wanted](std::string_view text) { return with_ascii_case(text, wanted); };
   if (!collation.contains(icu_suffix) || !Collator::open(collation)) return {};
   return [wanted, locale = std::string(collation.substr(0, collation.rfind(icu_suffix)))](std::string_view text) {
     constexpr std::size_t max_growth = 3;  // of a letter in UTF-16, and of a unit in UTF-8
@@ -239,6 +255,18 @@ Result<Collator> Collator::of_mysql(std::string_view name) {
     if (levels != "as_cs") collator.fold_ = of_characters(ignores_accents ? base_letter : capital_of);
     collator.uses_library_ = true;
   }
+  return collator;
+}
+
+Collator Collator::without_case(std::string_view of_database) const {
+  Collator collator = *this;
+  collator.is_deterministic_ = false;
+  collator.fold_ = case_mapping(of_database, WantedCase::lower);
+  if (!collator.fold_) collator.fold_ = of_characters(small_letter_of);
+  collator.weigh_ = [exact = *this, lower = collator.fold_](std::string_view text) {
+    const std::string small = lower(text);
+    return exact.weights_of(small) + '\0' + small;
+  };
   return collator;
 }
 

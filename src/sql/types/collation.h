@@ -14,18 +14,25 @@
 namespace highwater::sql {
 
 inline constexpr char byte_collation[] = "C";
+// Of text that comes from no database. It has the same order, but knows the cases of all letters.
+inline constexpr char usual_collation[] = "C.UTF-8";
 
 // Whether it has a collation, unlike a uuid or an enum. The second also holds for an array.
 bool is_text(const Type& type);
 inline bool has_text(const Type& type) { return is_text(type.is(TypeKind::array) ? type.element() : type); }
 Collation prevailing(const Collation& left, const Collation& right);
+bool is_mysql_collation(std::string_view name);
 // Whether different strings may be equal.
 bool ignores_spelling(std::string_view collation);
+// Text whose equality depends on a collation that nothing has named.
+bool lacks_collation(const Type& type);
+// Whether different values of a column with this type may be equal.
+bool has_spellings(const Type& type);
 // Keys of other versions may differ.
 std::string collation_library_versions();
 
 enum class WantedCase : std::uint8_t { lower, upper, title };
-// Empty unless the collation is one of ICU's, whose cases depend on the language and may change the length.
+// Empty unless the collation knows only ASCII, or is one of ICU's, whose cases depend on the language.
 std::function<std::string(std::string_view)> case_mapping(std::string_view collation, WantedCase wanted);
 
 // Immutable, and usable by several threads at once.
@@ -35,6 +42,8 @@ class Collator {
 
   // Fails for a collation that this process cannot reproduce.
   static Result<Collator> open(std::string_view name);
+  // For a citext, which is compared in the lower case of its database's collation, whatever its own is.
+  Collator without_case(std::string_view of_database) const;
 
   // BYTES that compare_values() orders and equates as the collation does the value. That is a STRING or, under `C`,
   // BYTES.

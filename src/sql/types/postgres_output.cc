@@ -31,7 +31,7 @@ void append_temporal(std::string& out, std::int64_t number, TypeKind kind, int m
                      std::string_view offset = {}) {
   const std::int64_t ms = datetime::floor_mod(number, datetime::ms_per_day);
   if (kind == TypeKind::time) {
-    out += clock_text(ms, microseconds);
+    out += clock_text(number == datetime::ms_per_day ? number : ms, microseconds);  // 24:00 is a time
     return;
   }
   const auto [year, month, day] =
@@ -141,8 +141,7 @@ void append_typed_output(std::string& out, const Value& value, const Type& type,
     append_timestamp(out, *time, with_milliseconds(type), zone);
   } else if (is_interval_type(type)) {
     append_interval_value(out, value, type);
-  } else if (has_varying_scale(type)) {
-    out += significant_digits(value, type).to_string();
+
   } else if (!type.is(TypeKind::float64) || !std::isfinite(value.as_double())) {
     append_postgres_output(out, value, type);
   } else if (is_real(type)) {

@@ -107,9 +107,7 @@ def has_other_rounding_errors(case: Case) -> bool:
 
 # By the first cell of their row in the manual.
 DIFFERENCES: dict[str, Callable[[Case], bool]] = {
-    "zeros at the end of a `numeric`": lambda case: case.ours.type == 1700 and case.is_near(200),
     "a `numeric` below 10^-38": is_below_38_places,
-    "`exp`, `ln`, `log` and `power` of a `numeric`": lambda case: case.has(r"^(exp|ln|log|log10|pow|power)\(| \^ ") and case.ours.type == 1700 and case.is_near(14),
     "averages, variances and correlations in `double precision`": has_other_rounding_errors,
     "`percentile_cont` of intervals": lambda case: case.has("percentile_cont") and is_same_length(case),
     "a cast to `varchar(n)`": lambda case: (case.ours.type, case.theirs.type) == (25, 1043) and case.ours.text == case.theirs.text,
@@ -226,6 +224,11 @@ def special_forms() -> Iterator[list[str]]:
     yield cases_of("({} & {})", "int", "bigint")
     for name in ("hex", "base64", "escape"):
         yield cases_of(f"encode({{}}, '{name}')", "bytea")
+        yield cases_of(f"decode({{}}, '{name}')", "text")
+    yield [f"encode(decode(repeat('61', {size}), 'hex'), 'base64')" for size in (56, 57, 130)]
+    yield ["(NULL = NULL)", "CASE WHEN true THEN NULL END", "(ARRAY[1] || '{2}')"]
+    for name in ("int", "text"):
+        yield cases_of("({} || {})", name, f"{name}[]") + cases_of("({} || {})", f"{name}[]", name)
 
 
 def captured_forms() -> Iterator[list[str]]:

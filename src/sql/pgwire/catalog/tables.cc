@@ -173,7 +173,8 @@ bool has_modifier(const PgType& type) {
 }
 
 void fill_types(Filler& out) {
-  constexpr Oid preferred[] = {oids::boolean, oids::text, oids::oid, oids::float8, oids::timestamptz, oids::interval};
+  constexpr Oid preferred[] = {oids::boolean,     oids::text,     oids::oid, oids::float8,
+                               oids::timestamptz, oids::interval, oids::inet};
   const auto add = [&](Oid oid, const PgType& scalar) {
     const bool is_array = oid != scalar.oid;
     const Oid first = is_array ? array_functions_oid : first_function_of(scalar);
@@ -226,7 +227,9 @@ void fill_columns(Filler& out, const Entry& entry) {
     if (type.is_temporal() || id == oids::interval) fraction = Value::int32(id == oids::date ? 0 : 3);
     ++number;
     out.add(out.database, entry.name, swap_case(column.name), number, is_required(entry, number) ? "NO" : "YES",
-            kind_of(id) == TypeKind::array ? "ARRAY" : type_text(id),
+            kind_of(id) == TypeKind::array ? "ARRAY"
+            : id == oids::bpchar           ? "character"
+                                           : type_text(id),
             id == oids::text ? Value::int32(1 << 30) : Value(), precision, radix, scale, fraction, out.database,
             name_of_type(id), std::to_string(number));
   }
@@ -548,7 +551,7 @@ const std::map<Oid, std::string>& type_function_names() {
     add(array_functions_oid, "array", true, 4);
     for (const PgType& type : scalar_types())
       add(first_function_of(type), type.name,
-          std::string_view("DTP").contains(type.category) || type.oid == oids::numeric || type.oid == oids::uuid ||
+          std::string_view("DTPI").contains(type.category) || type.oid == oids::numeric || type.oid == oids::uuid ||
               type.name.starts_with("json") || type.name.contains('_'),
           has_modifier(type) ? 6 : 4);
     return all;

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <unordered_set>
 
+#include "common/foundation/base/text.h"
 #include "common/foundation/base/try.h"
 #include "common/foundation/base/utf8.h"
 #include "serde/cdc/capture_status.h"
@@ -55,22 +56,24 @@ void set_schemas(const std::string& table, const ColumnInfo& info, const ColumnT
 
 std::size_t padded_length_of(const TypeInfo& type) {
   constexpr std::int32_t header_bytes = 4;
-  const bool is_padded = type.name == "bpchar" && !type.is_array && type.modifier > header_bytes;
+  const bool is_padded = type.name == "bpchar" && type.modifier > header_bytes;
   return is_padded ? static_cast<std::size_t>(type.modifier - header_bytes) : 0;
 }
 
 std::string stated_type_of(const ColumnInfo& info) {
-  constexpr std::string_view others[] = {"citext",    "uuid",      "money",    "interval",  "timetz",  "inet",
-                                         "cidr",      "macaddr",   "macaddr8", "jsonb",     "hstore",  "ltree",
-                                         "int4range", "int8range", "numrange", "daterange", "tsrange", "tstzrange"};
+  constexpr std::string_view others[] = {
+      "citext", "uuid",  "money",     "interval",  "timetz",   "inet",      "cidr",    "macaddr",   "macaddr8", "jsonb",
+      "hstore", "ltree", "int4range", "int8range", "numrange", "daterange", "tsrange", "tstzrange", "tsvector"};
   const TypeInfo& type = info.type;
   if (info.ignores_spelling) return "nondeterministic";
   if (type.is_enum) {
-    const bool is_plain = type.name.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789_") == std::string::npos;
+    const bool is_plain =
+        lower_case(type.name).find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789_") == std::string::npos;
     return is_plain ? "enum:" + type.name : "enum";
   }
   if (type.name == "bpchar") return fmt::format("char({})", padded_length_of(type));
-  return std::ranges::count(others, type.name) > 0 ? type.name : "";
+  if (std::ranges::count(others, type.name) > 0) return type.name;
+  return ColumnType::find(type, {}) ? "" : "opaque";
 }
 
 std::string padded_to(std::string text, std::size_t length) {
@@ -102,13 +105,14 @@ const Cell& current_cell(const Tuple& tuple, const Tuple* previous, std::size_t 
 
 Result<Table> Table::create(const std::string& schema, const std::string& name, const std::vector<ColumnInfo>& columns,
                             KeyFormat format, const Options& options, const Logger& log,
-                            std::string_view database_collation) {
+                            std::string_view database_collation, std::span<const capture::ColumnInfo> unpublished) {
   const std::string full_name = schema + "." + name;
   std::vector<CellType> cells;
   std::vector<capture::ColumnInfo> fields;
   for (const ColumnInfo& info : columns) {
     const auto type = find_type(info, format, options);
-    cells.push_back({type, info.type.full_name(), info.is_identity, padded_length_of(info.type), info.name});
+    cells.push_back({type, info.type.full_name(), info.is_identity,
+                     info.type.is_array ? 0 : padded_length_of(info.type), info.name});
     fields.push_back({.name = info.name,
                       .type_name = info.type.name,
                       .key_position = info.key_position,
@@ -117,6 +121,7 @@ Result<Table> Table::create(const std::string& schema, const std::string& name, 
                       .collation = info.collation});
     if (type) set_schemas(full_name, info, *type, format, options, fields.back());
   }
+  fields.insert(fields.end(), unpublished.begin(), unpublished.end());
   const Schema block_schema = source_schema();
   HW_ASSIGN(capture::Table events,
             capture::Table::create(full_name, fields, block_schema, options, log, database_collation));
