@@ -80,7 +80,8 @@ std::optional<Value> convert_to_temporal(const Value& value, const Type& from, c
     const std::int64_t days = datetime::floor_div(time.milliseconds, ms_per_day);
     return std::abs(days) > INT32_MAX ? std::nullopt : std::optional(Value::date(days));
   }
-  if (to.is(TypeKind::time)) time.milliseconds = datetime::floor_mod(time.milliseconds, ms_per_day);
+  if (to.is(TypeKind::time) && !from.is(TypeKind::time))
+    time.milliseconds = datetime::floor_mod(time.milliseconds, ms_per_day);
   return time_value(time.total(), to);
 }
 
