@@ -15,7 +15,6 @@
 #include "sql/formats/change_event_format.h"
 #include "sql/plan/generated_columns.h"
 #include "sql/plan/name_scope.h"
-#include "sql/types/sort_keys.h"
 
 namespace highwater::sql {
 namespace {
@@ -224,15 +223,6 @@ void AnswerCheck::add_faults(const PersistentQuery& query, const Faults& faults,
       continue;
     }
     const std::string_view cause(fault.text.data(), fault.text.find_last_not_of('.') + 1);
-    if (cause.contains(unplaced_label)) {
-      found.push_back(
-          {Finding::Kind::partial,
-           fmt::format("Query {} has to order a label that its enum does not have yet. Some seconds after "
-                       "ALTER TYPE has added one, the query is rebuilt. Otherwise check the labels that it names.",
-                       query.id),
-           Finding::Wait::helps});
-      continue;
-    }
     const bool has_cause = !fault.text.empty() && session_.rights().to_read(*query.plan).has_value();
     found.push_back({Finding::Kind::wrong, fmt::format("Query {} {}{}{}{}. {}", query.id, fault_predicate(fault, input),
                                                        fault.place, has_cause ? ": " : "", has_cause ? cause : "",

@@ -85,7 +85,10 @@ Result<std::string> enum_sort_key(std::string_view label, std::string_view label
     found = at;
   }
   if (found) return fmt::format("{:08x}", *found);
-  return failure(fmt::format("'{}' {}", printable(label.substr(0, 80)), unplaced_label));
+  return failure(
+      fmt::format("'{}' cannot be ordered, because the table does not have that label of its enum. If ALTER TYPE has "
+                  "just added it, try again in some seconds",
+                  printable(label.substr(0, 80))));
 }
 
 Result<std::string> json_sort_key(std::string_view text, const Type& type, const std::optional<Collator>& collator) {

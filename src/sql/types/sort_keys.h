@@ -11,10 +11,6 @@
 
 namespace highwater::sql {
 
-// Follows the label in that error.
-inline constexpr std::string_view unplaced_label =
-    "cannot be ordered, because the table does not have that label of its enum yet";
-
 // Fails for a label that the list lacks.
 Result<std::string> enum_sort_key(std::string_view label, std::string_view labels);
 // For a json or a jsonb. Without a collator, its strings are ordered as they are.
