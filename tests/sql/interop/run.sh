@@ -30,12 +30,22 @@ if compgen -G '/usr/lib/postgresql/*/bin/postgres' > /dev/null; then
   step $python -m tests.sql.interop.captured_order
   step $python -m tests.sql.interop.stale_views
   step $python -m tests.sql.interop.captured_types
+  step $python -m tests.sql.interop.committed_states
+  step $python -m tests.sql.interop.large_transaction
+  if [ -x /usr/sbin/mariadbd ]; then
+    step $python -m tests.sql.interop.committed_states --database mariadb
+  else
+    echo "NOT RUN: committed states of MariaDB, which need Debian's mariadb-server"
+  fi
 else
   echo "NOT RUN: the comparisons with PostgreSQL, which need Debian's postgresql"
 fi
 step $python -m tests.sql.interop.join_crashes
 if jars=$(tests/harness/apache/jars.sh); then
   step $python -m tests.sql.interop.join_crashes --jars "$jars"
+  if compgen -G '/usr/lib/postgresql/*/bin/postgres' > /dev/null; then
+    step $python -m tests.sql.interop.committed_states --jars "$jars" --reads 10000 --kills worker server broker
+  fi
 else
   echo "NOT RUN: the SQL server on Apache's brokers"
 fi

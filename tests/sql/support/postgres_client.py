@@ -1,5 +1,6 @@
 """A client that reads answers from PostgreSQL and from the SQL server alike."""
 
+import contextlib
 import hashlib
 import re
 import socket
@@ -23,10 +24,11 @@ class Answer:
 class Client:
     """The simple protocol, with values as text."""
 
-    def __init__(self, test: unittest.TestCase, port: int, zone: str = "UTC", user: str = "ann", password: str = "") -> None:
+    def __init__(self, owner: unittest.TestCase | contextlib.ExitStack, port: int, zone: str = "UTC", user: str = "ann", password: str = "") -> None:
         self.secret = hashlib.md5(f"{password}{user}".encode()).hexdigest().encode()
-        self.socket = test.enterContext(socket.create_connection(("127.0.0.1", port), PATIENCE))
-        self.input = test.enterContext(self.socket.makefile("rb"))
+        enter = owner.enter_context if isinstance(owner, contextlib.ExitStack) else owner.enterContext
+        self.socket = enter(socket.create_connection(("127.0.0.1", port), PATIENCE))
+        self.input = enter(self.socket.makefile("rb"))
         self.names: list[str] = []
         self.types: list[int] = []
         self.error = ""

@@ -1,0 +1,76 @@
+"""Views on two servers show only states that their inputs have had, and no session goes back (docs/sql/sql-consistency.md).
+
+tests/sql/interop/committed_states.py and large_transaction.py run the trials of captured tables in full."""
+
+import contextlib
+import itertools
+import json
+import unittest
+
+from tests.harness.databases.postgres import PROGRAMS
+from tests.harness.waiting import PATIENCE, until
+from tests.harness.wire.kafka_wire import Connection
+from tests.harness.wire.keyed_records import Record, batch_of
+from tests.sql.cuts.bank import Bank
+from tests.sql.cuts.databases import Database
+from tests.sql.cuts.deployment import Deployment, Layout
+from tests.sql.cuts.readers import Refusal, describe, postgres_session, running
+from tests.sql.cuts.trials import read_during_large_transaction, read_through_kills
+
+# The short session ends the wait for a server that was killed.
+LAYOUT = Layout(partitions=2, server_settings={"ksql.streams.consumer.session.timeout.ms": 3000, "ksql.streams.consumer.heartbeat.interval.ms": 200})
+
+
+class Cuts(unittest.TestCase):
+    def setUp(self):
+        self.stack = self.enterContext(contextlib.ExitStack())
+        self.deployment = Deployment(self.stack, LAYOUT)
+
+    def assert_none(self, faults):
+        self.assertFalse(faults, "\n".join(describe(faults)))
+
+    @unittest.skipUnless(PROGRAMS, "PostgreSQL is not installed")
+    def test_reads_and_topics_have_only_committed_states_through_a_kill(self):
+        bank = Bank(Database(self.stack), {f"package{number}": f"section{number % 9}" for number in range(200)}, accounts=200)
+        self.assert_none(read_through_kills(self.deployment, bank, 1000, ["server-briefly"], (20, 200), print))
+
+    @unittest.skipUnless(PROGRAMS, "PostgreSQL is not installed")
+    def test_a_large_transaction_shows_at_once_and_a_paused_view_delays_no_other(self):
+        self.assert_none(read_during_large_transaction(self.deployment, Database(self.stack), 20_000, 200, print))
+
+    def test_views_of_a_plain_topic_agree(self):
+        self.deployment.execute("CREATE STREAM clicks (page STRING KEY, visitor INT) WITH (kafka_topic='clicks', value_format='JSON', partitions=2);")
+        self.deployment.create_views({
+            "pages": "SELECT page, COUNT(*) AS n FROM clicks GROUP BY page",
+            "visitors": "SELECT visitor, COUNT(*) AS n FROM clicks GROUP BY visitor",
+            "gap": "SELECT p.n - v.n AS n FROM (SELECT SUM(n) AS n FROM pages) p CROSS JOIN (SELECT SUM(n) AS n FROM visitors) v WHERE p.n <> v.n"})
+        broker, batches = self.enterContext(Connection(self.deployment.cluster.brokers()[0].port)), itertools.count()
+        sessions = [postgres_session(self.stack, port) for port in self.deployment.ports]
+        counts = [[0], [0]]
+
+        def write():
+            number = next(batches)
+            batch = batch_of([Record(f"page{number % 6}".encode(), json.dumps({"visitor": visitor}).encode(), number + 1) for visitor in range(10)])
+            until(PATIENCE, "a write", lambda: broker.produce_batch("clicks", number % 2, batch)[0] == 0)
+
+        def read():
+            for session, seen in zip(sessions, counts):
+                try:
+                    for view in "pages", "visitors":
+                        seen.append(int(session(f"SELECT COALESCE(SUM(n), 0) FROM {view}")[0][0][0]))
+                    self.assertIn(session("SELECT (SELECT SUM(n) FROM pages) - (SELECT SUM(n) FROM visitors)")[0], ([("0",)], [(None,)]))
+                    self.assertEqual(session("SELECT * FROM gap")[0], [])
+                except Refusal as refusal:
+                    self.assertTrue(refusal.is_temporary, refusal)
+
+        with running([write], 0.02) as check:
+            until(PATIENCE, "20 states", lambda: check() or read() or all(len(set(seen)) > 20 for seen in counts), is_timed=True)
+        total = 10 * next(batches)
+        until(PATIENCE, "the last state", lambda: read() or all(seen[-1] == total for seen in counts))
+        for seen in counts:
+            self.assertEqual(seen, sorted(seen))
+        self.assertEqual(list(self.deployment.changes("gap")), [])
+
+
+if __name__ == "__main__":
+    unittest.main()
