@@ -30,14 +30,14 @@ highwater_module(sql/pgwire/catalog COLD PARSER
 highwater_module(sql/runtime
   DEPS client/internal common/foundation/crypto common/foundation/regex common/http common/io/linux common/machines/supervisor
     common/protocol/api serde/cdc serde/datetime service/host service/topic_log sql/catalog sql/engine sql/execution sql/formats sql/migration sql/plan sql/pull sql/syntax sql/types
-    streams/driver streams/operators streams/runtime streams/state
-  COLD_FILES answer_watch capture_.* catch_up cluster command_.* persistent_queries processing_guarantee query_faults query_properties query_supervisor replacements  server_group
+    streams/cuts streams/driver streams/operators streams/runtime streams/state
+  COLD_FILES answer_watch capture_.* catch_up cluster command_.* cut_use persistent_queries processing_guarantee query_faults query_properties query_supervisor replacements  server_group
     settings source_routes spill_file staged_rows)
 highwater_module(sql/server COLD
   DEPS toolkit/usage/admin toolkit/usage/map
     common/foundation/crypto common/foundation/json common/foundation/metrics common/http common/http/server common/io/linux
     serde/cdc serde/datetime service/host service/registry_access sql/engine sql/formats sql/functions sql/plan sql/pull sql/runtime sql/syntax sql/types
-    common/io sql/execution sql/pgwire sql/pgwire/catalog sql/shell streams/operators
+    common/io sql/execution sql/pgwire sql/pgwire/catalog sql/shell streams/cuts streams/operators streams/runtime
   DEFINITIONS HIGHWATER_VERSION="${PROJECT_VERSION}"
   HOT_FILES inserts object_splitter print result_writer streamed_results
   ADMIN_FILES assertions connectors definition_.* descriptions headless listings owner_routes queries_file topic_uses)

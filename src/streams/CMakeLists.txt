@@ -1,10 +1,11 @@
 highwater_component(streams USES common client PUBLIC_HEADERS streams)
 
 highwater_module(streams/state LIBRARIES PkgConfig::ABSL PkgConfig::XXHASH)
+highwater_module(streams/cuts DEPS streams/state)
 highwater_module(streams/operators DEPS streams/state)
 highwater_module(streams/runtime
-  DEPS client/internal common/auth/providers common/machines/supervisor common/protocol/api common/protocol/records streams/operators
-    streams/state
+  DEPS client/internal common/auth/providers common/machines/supervisor common/protocol/api common/protocol/records streams/cuts
+    streams/operators streams/state
   LIBRARIES PkgConfig::ROCKSDB
   TEST_DEPS common/io/linux)
 highwater_module(streams/driver DEPS streams/operators TEST_DEPS streams/state)

@@ -6,6 +6,7 @@
 
 #include "sql/execution/keyed_state.h"
 #include "sql/execution/stored_queue.h"
+#include "streams/operators/topics.h"
 
 namespace highwater::sql {
 namespace {
@@ -99,21 +100,24 @@ class ChangeCombiner {
 
 class ResultBuffer {
  public:
-  ResultBuffer(streams::ProcessorContext& context, const StepInput& input, const std::string& store)
-      : context_(TaskContext::of(context)), task_(context_.task()), input_(input) {
+  ResultBuffer(streams::ProcessorContext& context, const StepInput& input, const std::string& store,
+               const ResultBufferOptions& options)
+      : context_(TaskContext::of(context)), task_(context_.task()), input_(input), hides_parts_(options.hides_parts) {
     context_.on_flush([this] { flush(); });
     if (store.empty()) return;
     store_ = context.store(store);
-    if (!stored_names_.emplace(*store_, 'o').empty()) defer();
+    stored_names_.emplace(*store_, 'o');
+    if (has_stored() && !is_holding()) defer();
   }
 
   void process(const RowChange& change) {
-    if (!task_.options().is_exactly_once && !must_store()) return forward(context_, change);
+    const bool buffers = task_.holds_results() || (hides_parts_ && (task_.options().is_exactly_once || must_store()));
+    if (!buffers && !has_stored() && rows_.empty()) return forward(context_, change);
     name_ = {StoredQueue::tag, 'v'};
     streams::append_int64(name_, change.window.start);
     streams::append_int64(name_, change.window.end);
     append_row(name_, change.key);
-    if (!combines_per_commit(task_)) keep_version(change.timestamp);
+    if (!combines_per_commit(task_) && !task_.holds_results()) keep_version(change.timestamp);
     const auto [entry, is_new] = rows_.try_emplace(name_);
     std::string& value = entry->second;
     if (is_new) {
@@ -124,14 +128,21 @@ class ResultBuffer {
     value.clear();
     append_number(value, change.timestamp);
     append_row(value, change.new_row);
+    for (const streams::Header& header : change.headers) {
+      append_text(value, header.key);
+      append_number(value, header.value ? 1 : 0);
+      append_text(value, header.value.value_or(""));
+    }
     bytes_ += value.size();
-    if (bytes_ > max_combined_bytes) context_.request_commit();
+    if (bytes_ > max_combined_bytes) is_holding() ? flush() : context_.request_commit();
   }
 
  private:
   using Rows = std::unordered_map<std::string, std::string>;
 
-  bool must_store() const { return stored_names_ && task_.has_deferred_work(); }
+  bool is_holding() const { return task_.holds_results() && task_.is_within_cut(); }
+  bool has_stored() const { return stored_names_ && !stored_names_->empty(); }
+  bool must_store() const { return stored_names_ && (task_.has_deferred_work() || is_holding() || has_stored()); }
 
   // A lookup can ask for the last version of each timestamp.
   void keep_version(std::int64_t timestamp) {
@@ -149,11 +160,22 @@ class ResultBuffer {
     name.remove_prefix(key_at);
     change.key = take_row(name, input_.key_width, key_, context_);
     change.new_row = take_row(value, input_.width, row_, context_);
+    headers_.clear();
+    while (!value.empty()) {
+      streams::Header& header = headers_.emplace_back(streams::Header{take_text(value), std::nullopt});
+      const bool has_value = take_number(value) != 0;
+      if (const std::string_view text = take_text(value); has_value) header.value = text;
+    }
+    change.headers = headers_;
     forward(context_, change);
   }
 
   void flush() {
-    if (rows_.empty()) return;
+    if (!rows_.empty()) pass_rows();
+    if (has_stored() && !is_holding()) defer();
+  }
+
+  void pass_rows() {
     const bool stores = must_store();
     for (const Rows::value_type* entry : order_) {
       const std::string_view name = entry->first, value = entry->second;
@@ -164,7 +186,6 @@ class ResultBuffer {
         emit(name, value);
       }
     }
-    if (stores) defer();
     order_.clear();
     rows_ = Rows();
     bytes_ = 0;
@@ -175,7 +196,8 @@ class ResultBuffer {
   }
 
   bool emit_stored() {
-    task_.flush();  // the stored rows may have later versions
+    if (is_holding()) return true;  // after a rebalance, they wait for the next cut
+    task_.flush();                  // the stored rows may have later versions
     if (task_.deferring_nodes() > 1) return false;
     for (; !stored_names_->empty() && task_.may_continue(); stored_names_->pop()) {
       const std::string text = stored_names_->front();
@@ -189,13 +211,15 @@ class ResultBuffer {
   TaskContext& context_;
   streams::Task& task_;
   StepInput input_;
+  bool hides_parts_;
   streams::StateStore* store_ = nullptr;
-  std::optional<StoredQueue> stored_names_;  // while it has any, this node has deferred work
+  std::optional<StoredQueue> stored_names_;  // while it has any and no cut is under way, this node has deferred work
   Rows rows_;                                // as in the store, and newer
   std::vector<const Rows::value_type*> order_;
   std::size_t bytes_ = 0;
   std::string name_;
   Row key_, row_;
+  std::vector<streams::Header> headers_;
 };
 
 }  // namespace
@@ -204,8 +228,12 @@ streams::NodeId add_change_combiner(const StepInput& input, streams::Graph& grap
   return add_operator<ChangeCombiner>(graph, input.node, "", input);
 }
 
-streams::NodeId add_result_buffer(const StepInput& input, const std::string& store, streams::Graph& graph) {
-  return add_operator<ResultBuffer>(graph, input.node, store, input, store);
+streams::NodeId add_result_buffer(const StepInput& input, const ResultBufferOptions& options, streams::Graph& graph) {
+  const bool adds_store = options.join_store.empty() && options.has_own_store;
+  const std::string store = adds_store ? "held" : options.join_store;
+  const streams::NodeId node = add_operator<ResultBuffer>(graph, input.node, store, input, store, options);
+  if (adds_store) streams::mark_auxiliary(graph, store);
+  return node;
 }
 
 }  // namespace highwater::sql

@@ -17,8 +17,13 @@ inline bool combines_per_commit(const streams::Task& task) {
 // Replaces the changes from A to B and from B to C by one from A to C.
 streams::NodeId add_change_combiner(const StepInput& input, streams::Graph& graph);
 
-// For the keys and values of a result: passes on none that reflects only a part of a record's work. While that spans
-// commits, they wait in `store`, which is that of a join in the same task, or empty without one.
-streams::NodeId add_result_buffer(const StepInput& input, const std::string& store, streams::Graph& graph);
+// For the keys and values of a result: passes on none that reflects only a part of a cut, if the task holds results.
+// While that spans commits, they wait in a store.
+struct ResultBufferOptions {
+  bool hides_parts = false;    // nor any that reflects only a part of a record's work
+  std::string join_store;      // of a join in the same task; empty without one
+  bool has_own_store = false;  // unless it has that of a join
+};
+streams::NodeId add_result_buffer(const StepInput& input, const ResultBufferOptions& options, streams::Graph& graph);
 
 }  // namespace highwater::sql

@@ -33,8 +33,12 @@ class RelationalBuilder final : public StepBuilder {
     const Step& step = plan_.steps.back();
     NodeId rows = last.node;
     // After a replacement, the store passes on each update, so the buffer combines those of the groups.
-    if (const auto shared = result_buffer_store(plan_); shared || (repeats_changes() && final_group(plan_)))
-      rows = add_result_buffer({rows, step.key_width, step.width}, shared.value_or(""), graph_);
+    const std::optional<std::string> shared = result_buffer_store(plan_);
+    const ResultBufferOptions buffer{.hides_parts = shared || (repeats_changes() && final_group(plan_)),
+                                     .join_store = shared.value_or(""),
+                                     .has_own_store = plan_.rules.is_view && part_.shared.context.may_follow_cuts};
+    if (buffer.hides_parts || buffer.has_own_store)
+      rows = add_result_buffer({rows, step.key_width, step.width}, buffer, graph_);
     const streams::StoreSpec result = part_.result_store();
     const StoredRows stored{result.name, graph_.to_table(rows, result)};
     if (repeats_changes()) return {with_old_values(graph_, stored.node), stored};

@@ -48,6 +48,7 @@ struct ExecutionContext {
   ProcessingLog log = [](const ProcessingError&) {};
   std::string sink_topic = {};               // instead of the target's, whose subjects still apply
   std::shared_ptr<FaultLedger> faults = {};  // of a persistent query that runs on a server
+  bool may_follow_cuts = false;              // so a view has a store for the results of a cut that has not ended
 };
 
 SqlResult<Topology> persistent_topology(const Plan& plan, const Source& target, const ExecutionContext& context);

@@ -172,8 +172,10 @@ bool needs_order(const Plan& plan) {
 bool skips_versions(const Plan& plan) {
   if (plan.analysis.kind != SourceKind::table) return false;
   if (plan.versions == Versions::skipped) return true;
-  if (keeps_versions(plan) || plan.is_looked_up || !plan.recomputed.empty() || depends_on_wall_clock(plan))
-    return false;
+  if (keeps_versions(plan) || plan.is_looked_up || !plan.recomputed.empty()) return false;
+  // The versions within a cut are states that the input never had.
+  if (plan.rules.is_view && !needs_order(plan)) return true;
+  if (depends_on_wall_clock(plan)) return false;
   const std::vector<bool> is_looked_up = find_looked_up_steps(plan);
   const std::vector<StepOrder> orders = derive_order(plan);
   bool skips = false;

@@ -11,6 +11,7 @@
 #include "common/io/linux/wait.h"
 #include "sql/execution/recomputed_rows.h"
 #include "sql/plan/step_order.h"
+#include "sql/runtime/capture_watch.h"
 
 namespace highwater::sql {
 namespace {
@@ -36,11 +37,13 @@ StartPositions first_positions(const Plan& plan) {
 }  // namespace
 
 PersistentQueries::PersistentQueries(const ServerSettings& settings, const CommandLog& commands,
-                                     ProcessingLogWriter& processing_log, ServerGroup& servers, Logger log)
+                                     ProcessingLogWriter& processing_log, ServerGroup& servers, streams::CutLog& cuts,
+                                     Logger log)
     : settings_(settings),
       commands_(commands),
       processing_log_(processing_log),
       servers_(servers),
+      cuts_(cuts),
       log_(std::move(log)),
       memory_(streams::create_memory_pool(settings.cache_bytes, settings.block_cache_bytes)),
       starter_(settings.runtime.create_task([this] { return activate(); })) {}
@@ -107,27 +110,60 @@ void PersistentQueries::delete_unused_directories(const LogState& state) const {
   }
 }
 
-PersistentQueries::Entry PersistentQueries::create(const PersistentQuery& query, const streams::Writers& writers) {
+// In the order of entries_. The log of cuts learns of each query before that starts.
+std::vector<PersistentQueries::Wanted> PersistentQueries::choose_wanted(const LogState& state,
+                                                                        std::list<PersistentQuery>& successors) {
+  const TopicWriters topics(settings_, state, stopped_);
+  const std::map<PlanPtr, CutUse> known = std::exchange(cut_uses_, {});
+  std::vector<Wanted> wanted;
+  std::set<std::string> members, captured;
+  const auto add = [&](const PersistentQuery& query) {
+    const auto found = known.find(query.plan);
+    const CutUse use = cut_uses_[query.plan] = found != known.end() ? found->second : cut_use_of(settings_, query);
+    Wanted& added = wanted.emplace_back(&query, topics.upstream_of(*query.plan), nullptr);
+    if (!follows_cuts(use, added.writers)) return;
+    added.cuts = &cuts_;
+    members.insert(application_id(settings_, query));
+  };
+  for (const auto& [id, query] : state.engine.queries()) {
+    add(query);
+    if (!query.successor) continue;
+    PersistentQuery& successor = successors.emplace_back(*query.successor);
+    successor.paused = query.paused;
+    successor.resumes = query.resumes;
+    add(successor);
+  }
+  for (const auto& [name, source] : state.engine.catalog().sources)
+    if (is_captured(*source)) captured.insert(source->topic);
+  cuts_.set_members(std::move(members), std::move(captured));
+  return wanted;
+}
+
+PersistentQueries::Entry PersistentQueries::create(const Wanted& wanted) {
+  const PersistentQuery& query = *wanted.query;
   servers_.start();
   streams::ApplicationOptions options{.memory = memory_, .start_positions = first_positions(*query.plan)};
   options.on_change = starter_.waker();
-  options.writers = writers;
+  options.writers = wanted.writers;
   return {std::make_shared<QuerySupervisor>(settings_, query, holds_.contains(query.id) ? holds_.at(query.id) : "",
-                                            std::move(options), processing_log_.for_query(query.id), log_),
+                                            std::move(options), wanted.cuts, processing_log_.for_query(query.id), log_),
           query.stage,
           query.plan,
           query.paused,
           query.resumes,
-          writers};
+          wanted.writers,
+          wanted.cuts};
 }
 
-void PersistentQueries::update(Entry& entry, const PersistentQuery& query, streams::Writers writers) {
-  if (entry.writers != writers) entry.supervisor->set_writers(entry.writers = std::move(writers));
+void PersistentQueries::update(Entry& entry, Wanted wanted) {
+  const PersistentQuery& query = *wanted.query;
+  if (entry.writers != wanted.writers) entry.supervisor->set_writers(entry.writers = std::move(wanted.writers));
+  if (entry.cuts != wanted.cuts) entry.supervisor->set_cuts(entry.cuts = wanted.cuts);
   if (entry.plan == query.plan && entry.paused == query.paused && entry.resumes == query.resumes &&
       entry.stage == query.stage)
     return;
   if (entry.plan != query.plan) replaced_.push_back(entry.supervisor);
-  entry = {entry.supervisor, query.stage, query.plan, query.paused, query.resumes, entry.writers};
+  entry = {entry.supervisor, query.stage, query.plan, query.paused, query.resumes, entry.writers, entry.cuts};
   entry.supervisor->update(query);
 }
 
@@ -145,24 +181,14 @@ void PersistentQueries::reconcile() {
   const std::lock_guard lock(mutex_);
   if (!is_active_) return;
   const LogStatePtr state = commands_.state();
-  const TopicWriters topics(settings_, *state, stopped_);
+  std::list<PersistentQuery> successors;
   auto entry = entries_.begin();
-  const auto keep = [&](const PersistentQuery& query) {
-    const Entries::key_type key{query.id, query.sequence};
+  for (Wanted& wanted : choose_wanted(*state, successors)) {
+    const Entries::key_type key{wanted.query->id, wanted.query->sequence};
     while (entry != entries_.end() && entry->first < key) entry = terminate(entry);
-    streams::Writers writers = topics.upstream_of(*query.plan);
-    if (entry == entries_.end() || entry->first != key)
-      entry = entries_.emplace_hint(entry, key, create(query, writers));
-    update(entry->second, query, std::move(writers));
+    if (entry == entries_.end() || entry->first != key) entry = entries_.emplace_hint(entry, key, create(wanted));
+    update(entry->second, std::move(wanted));
     ++entry;
-  };
-  for (const auto& [id, query] : state->engine.queries()) {
-    keep(query);
-    if (!query.successor) continue;
-    PersistentQuery successor = *query.successor;
-    successor.paused = query.paused;
-    successor.resumes = query.resumes;
-    keep(successor);
   }
   while (entry != entries_.end()) entry = terminate(entry);
   const Instant passed = io::deadline_after(kafka::Milliseconds(0));

@@ -1,6 +1,7 @@
 // Keeps the running queries of this server equal to those of the command log. Thread-safe.
 #pragma once
 
+#include <list>
 #include <map>
 #include <memory>
 #include <mutex>
@@ -8,17 +9,19 @@
 #include <vector>
 
 #include "sql/runtime/command_log.h"
+#include "sql/runtime/cut_use.h"
 #include "sql/runtime/processing_log_writer.h"
 #include "sql/runtime/query_supervisor.h"
 #include "sql/runtime/server_group.h"
 #include "sql/runtime/topic_writers.h"
+#include "streams/runtime/cut_log.h"
 
 namespace highwater::sql {
 
 class PersistentQueries {
  public:
   PersistentQueries(const ServerSettings& settings, const CommandLog& commands, ProcessingLogWriter& processing_log,
-                    ServerGroup& servers, Logger log);
+                    ServerGroup& servers, streams::CutLog& cuts, Logger log);
 
   // Starts the queries once the log is replayed.
   void start();
@@ -62,14 +65,22 @@ class PersistentQueries {
     bool paused = false;
     std::uint64_t resumes = 0;
     streams::Writers writers;
+    streams::CutLog* cuts = nullptr;  // if it follows cuts
+  };
+  // How a query of the log must run.
+  struct Wanted {
+    const PersistentQuery* query;
+    streams::Writers writers;
+    streams::CutLog* cuts;
   };
   using Entries = std::map<std::pair<std::string, std::uint64_t>, Entry>;  // by query id and sequence
 
   kafka::Milliseconds activate();
   void list_stopped();
   // These need the lock.
-  Entry create(const PersistentQuery& query, const streams::Writers& writers);
-  void update(Entry& entry, const PersistentQuery& query, streams::Writers writers);
+  std::vector<Wanted> choose_wanted(const LogState& state, std::list<PersistentQuery>& successors);
+  Entry create(const Wanted& wanted);
+  void update(Entry& entry, Wanted wanted);
   Entries::iterator terminate(Entries::iterator entry);
 
   SupervisorPtr find(const PersistentQuery& query) const;
@@ -79,10 +90,12 @@ class PersistentQueries {
   const CommandLog& commands_;
   ProcessingLogWriter& processing_log_;
   ServerGroup& servers_;
+  streams::CutLog& cuts_;
   Logger log_;
   std::shared_ptr<streams::MemoryPool> memory_;
   mutable std::mutex mutex_;
   Entries entries_;
+  std::map<PlanPtr, CutUse> cut_uses_;
   std::vector<SupervisorPtr> replaced_;       // until the new version has taken over
   std::vector<SupervisorPtr> terminated_;     // until their state is deleted
   std::map<std::string, std::string> holds_;  // reasons by query id; none is empty

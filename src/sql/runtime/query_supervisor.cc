@@ -111,7 +111,8 @@ kafka::Config application_config(const ServerSettings& settings, const Persisten
 }
 
 QuerySupervisor::QuerySupervisor(const ServerSettings& settings, PersistentQuery query, std::string hold_reason,
-                                 streams::ApplicationOptions options, ProcessingLog processing_log, Logger log)
+                                 streams::ApplicationOptions options, streams::CutLog* cuts,
+                                 ProcessingLog processing_log, Logger log)
     : settings_(settings),
       options_(std::move(options)),
       on_topic_change_(options_.on_change),
@@ -120,6 +121,7 @@ QuerySupervisor::QuerySupervisor(const ServerSettings& settings, PersistentQuery
       log_(std::move(log)),
       query_(std::move(query)),
       hold_reason_(std::move(hold_reason)),
+      cuts_(cuts),
       supervisor_(retry_options(settings, query_)),
       task_(settings.runtime.create_task([this] { return step(); })) {
   options_.runtime = settings.runtime;
@@ -151,6 +153,13 @@ void QuerySupervisor::set_writers(const streams::Writers& writers) {
   const std::lock_guard lock(mutex_);
   options_.writers = writers;
   if (running_) running_->application.set_writers(writers);
+}
+
+void QuerySupervisor::set_cuts(streams::CutLog* cuts) {
+  const std::lock_guard lock(mutex_);
+  cuts_ = cuts;
+  supervisor_.restart();
+  task_.wake();
 }
 
 void QuerySupervisor::apply_pause() {
@@ -266,9 +275,10 @@ Milliseconds QuerySupervisor::step() {
   }
 }
 
-kafka::Result<RunningQueryPtr> QuerySupervisor::open(const PersistentQuery& query,
-                                                     streams::ApplicationOptions options) {
+kafka::Result<RunningQueryPtr> QuerySupervisor::open(const PersistentQuery& query, streams::ApplicationOptions options,
+                                                     streams::CutLog* cuts) {
   ExecutionContext context{settings_.registry_for(query), processing_log_};
+  context.may_follow_cuts = true;
   context.faults = faults_;
   if (query.stage == QueryStage::building && query.kind != PersistentQuery::Kind::source_table) {
     HW_TRY(create_staging_topic(settings_, query));
@@ -283,8 +293,13 @@ kafka::Result<RunningQueryPtr> QuerySupervisor::open(const PersistentQuery& quer
   streams::observe_drops(topology->graph, noting_keyless(record_errors_));
   options.warns_of_expiry = has_timestamp_column(query);
   if (has_own_cache(query)) options.memory = nullptr;
-  HW_ASSIGN(streams::Application application,
-            streams::Application::start(topology->graph, application_config(settings_, query), std::move(options)));
+  const kafka::Config config = application_config(settings_, query);
+  const auto skips = config.find("highwater.cache.skips.versions");
+  const bool holds_results =
+      query.plan->rules.is_view && topology->table && skips != config.end() && skips->second == "true";
+  if (cuts != nullptr)
+    streams::follow_cuts(topology->graph, {cuts, static_cast<std::int64_t>(query.plan->revision), holds_results});
+  HW_ASSIGN(streams::Application application, streams::Application::start(topology->graph, config, std::move(options)));
   // Otherwise the stored result is better: it has the values that functions such as UUID() gave the result's topic.
   if (query.is_replaced && topology->derived_table) topology->table = std::move(topology->derived_table);
   return std::make_shared<RunningQuery>(RunningQuery{query.plan, std::move(topology->table), std::move(application)});
@@ -295,15 +310,16 @@ void QuerySupervisor::start(Lock& lock) {
   query.paused = is_paused();
   active_plan_ = query.plan;
   streams::ApplicationOptions options = options_;
+  streams::CutLog* const cuts = cuts_;
   lock.unlock();
-  kafka::Result<RunningQueryPtr> opened = open(query, std::move(options));
+  kafka::Result<RunningQueryPtr> opened = open(query, std::move(options), cuts);
   lock.lock();
   if (opened) {
     log_.info("Started query {}", query.id);
     running_ = std::move(*opened);
     running_->application.set_writers(options_.writers);
     supervisor_.on_started();
-    if (is_outdated(query.plan) || has_other_rights(query, query_)) supervisor_.restart();
+    if (is_outdated(query.plan) || has_other_rights(query, query_) || cuts != cuts_) supervisor_.restart();
     return apply_pause();
   }
   active_plan_.reset();
@@ -380,7 +396,8 @@ Milliseconds QuerySupervisor::delete_state(Lock& lock) {
   if (const auto removed = is_first ? streams::Application::delete_local_state(config) : kafka::Result<void>();
       !removed)
     log_.warn("Cannot delete the local state of query {}: {}", query.id, removed.error().text);
-  const SqlResult<Topology> topology = persistent_topology(*query.plan, *query.target, {settings_.registry});
+  const SqlResult<Topology> topology =
+      persistent_topology(*query.plan, *query.target, {.registry = settings_.registry, .may_follow_cuts = true});
   kafka::Result<void> deleted =
       topology ? streams::Application::delete_cluster_state(topology->graph, config, settings_.runtime)
                : std::unexpected(kafka::Error{.text = topology.error().text});

@@ -18,6 +18,10 @@
 #include "sql/runtime/record_errors.h"
 #include "sql/runtime/settings.h"
 
+namespace highwater::streams {
+class CutLog;
+}
+
 namespace highwater::sql {
 
 // Names the query's group, internal topics and state directory.
@@ -97,13 +101,15 @@ class QuerySupervisor {
  public:
   // `options.on_change` is called when lacks_topic(), has_moved_keys() or health() changes.
   QuerySupervisor(const ServerSettings& settings, PersistentQuery query, std::string hold_reason,
-                  streams::ApplicationOptions options, ProcessingLog processing_log, Logger log);
+                  streams::ApplicationOptions options, streams::CutLog* cuts, ProcessingLog processing_log, Logger log);
   ~QuerySupervisor() { close(); }
 
   // After CREATE OR REPLACE, PAUSE or RESUME.
   void update(const PersistentQuery& query);
   void hold(const std::string& reason);
   void set_writers(const streams::Writers& writers);
+  // Null unless the query follows cuts. A change restarts it.
+  void set_cuts(streams::CutLog* cuts);
   void terminate();
   // Begins to close the query, and keeps its state. Does not wait.
   void stop();
@@ -143,7 +149,8 @@ class QuerySupervisor {
   }
   bool is_outdated(const PlanPtr& plan) const { return is_stopping_ || is_terminated_ || query_.plan != plan; }
 
-  kafka::Result<RunningQueryPtr> open(const PersistentQuery& query, streams::ApplicationOptions options);
+  kafka::Result<RunningQueryPtr> open(const PersistentQuery& query, streams::ApplicationOptions options,
+                                      streams::CutLog* cuts);
 
   const ServerSettings& settings_;
   streams::ApplicationOptions options_;  // the lock guards its writers
@@ -157,6 +164,7 @@ class QuerySupervisor {
   std::condition_variable changed_;
   PersistentQuery query_;
   std::string hold_reason_;
+  streams::CutLog* cuts_;
   supervisor::Supervisor supervisor_;
   PlanPtr active_plan_;      // from before the start until after the close
   RunningQueryPtr running_;  // from the start until the close begins

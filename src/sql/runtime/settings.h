@@ -66,6 +66,7 @@ struct ServerSettings {
   // Of all groups and internal topics.
   std::string prefix() const { return "_confluent-ksql-" + service_id; }
   std::string command_topic() const { return prefix() + "_command_topic"; }
+  std::string cuts_topic() const { return prefix() + "_cuts"; }
   std::string command_key_topic() const { return prefix() + "_command_key"; }
 };
 

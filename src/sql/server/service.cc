@@ -96,6 +96,7 @@ class SqlService final : public services::Service {
     backend_.owners.stop();
     backend_.stalls.stop();
     backend_.queries.stop();
+    backend_.cuts.stop();
     backend_.servers.stop();
     if (backend_.settings.registry) backend_.settings.registry->cancel();
     backend_.captured_types.stop();

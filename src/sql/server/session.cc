@@ -54,6 +54,13 @@ SqlResult<std::span<const Json::Member>> scalars_of(const Json& body, std::strin
       fmt::format("'{}' must be an object of at most {} strings, numbers or booleans.", name, max_variables));
 }
 
+streams::CutLog::Options cut_log_options(const ServerSettings& settings, const Logger& log) {
+  kafka::NewTopic topic{.name = settings.cuts_topic()};
+  if (settings.command_replicas > 0) topic.replicas = static_cast<std::int16_t>(settings.command_replicas);
+  return {settings.runtime, settings.client, std::move(topic),
+          [log](const std::string& text) { log.warn("{}", text); }};
+}
+
 }  // namespace
 
 Backend::Backend(ServerSettings read_settings, ClientsPtr own, services::Context& service)
@@ -68,7 +75,8 @@ Backend::Backend(ServerSettings read_settings, ClientsPtr own, services::Context
       commands(settings, context.log()),
       owners(context, settings, commands, registry),
       servers(settings, context.log()),
-      queries(settings, commands, processing_log, servers, context.log()),
+      cuts(cut_log_options(settings, context.log())),
+      queries(settings, commands, processing_log, servers, cuts, context.log()),
       stalls(commands, queries),
       open_queries(settings),
       push_state{settings.push_state_bytes} {}

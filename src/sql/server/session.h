@@ -39,6 +39,7 @@ struct Backend {
   CommandLog commands;
   Owners owners;
   ServerGroup servers;
+  streams::CutLog cuts;
   PersistentQueries queries;
   Replacements replacements{settings, commands, queries, servers, own_clients, context.log()};
   AnswerWatch answers{settings, commands, queries, own_clients, context.log()};

@@ -16,6 +16,7 @@
 
 namespace highwater::streams {
 
+class CutLog;
 class Node;
 class Task;
 
@@ -78,6 +79,13 @@ struct TopicSpec {
 // Called on the processing threads. The record is null if an operator has held the event back.
 using DropObserver = std::function<void(DropCause, const kafka::Received* record)>;
 
+// See follow_cuts().
+struct CutOptions {
+  CutLog* log = nullptr;       // null if the graph does not follow cuts. It outlives the application
+  std::int64_t revision = 0;   // see StageShape
+  bool holds_results = false;  // an operator keeps all changes from the result store until their cut ends
+};
+
 struct GraphBody {
   std::vector<NodeSpec> nodes;  // parents first
   std::vector<StoreDefinition> stores;
@@ -88,6 +96,7 @@ struct GraphBody {
   bool allows_missing_sources = false;
   DropObserver on_drop;              // may be empty
   std::shared_ptr<TaskNotes> notes;  // may be null
+  CutOptions cuts;
 
   NodeSpec& operator[](NodeId id) { return nodes[std::to_underlying(id)]; }
   const NodeSpec& operator[](NodeId id) const { return nodes[std::to_underlying(id)]; }

@@ -20,8 +20,14 @@ class RepeatNode final : public Node {
         revision_(std::to_string(revision)) {}
 
   void start() override {
-    if (const Cell* done = done_.find(revision_key, {}); done == nullptr || done->bytes != revision_)
-      task_.schedule(repeat_interval, Clock::wall_clock, [this](std::int64_t) { repeat_some(); });
+    if (const Cell* done = done_.find(revision_key, {}); done != nullptr && done->bytes == revision_) return;
+    if (!task_.follows_cuts())
+      return task_.schedule(repeat_interval, Clock::wall_clock, [this](std::int64_t) { repeat_some(); });
+    // All rows belong to one cut. With this priority, the work of the other operators goes first.
+    task_.defer(0, [this] {
+      repeat_some();
+      return cursor_.is_done;
+    });
   }
   void process(const Event&, Side) override {}
 
@@ -30,7 +36,7 @@ class RepeatNode final : public Node {
     if (cursor_.is_done) return;
     // Otherwise a later update could take a row that was never emitted for the old one.
     task_.flush();
-    if (task_.has_deferred_work()) return;
+    if (task_.deferring_nodes() > (task_.follows_cuts() ? 1U : 0U)) return;
     for (std::size_t count = 0; !cursor_.is_done && count < repeated_rows_per_interval;) {
       for (const StoredEntry& entry : rows_.next_page(cursor_)) {
         const Event event{.key = keys_.decode(entry.key),

@@ -12,11 +12,12 @@ class TableNode final : public Node {
         store_(spec.stores.empty() ? nullptr : &task.store(spec.stores.front())),
         keys_(*format_.key, task.error()),
         values_(*format_.value, task.error()),
-        skips_versions_(store_ != nullptr && !spec.sends_old_values && task.skips_versions_of(spec)) {}
+        skips_versions_(store_ != nullptr && !spec.sends_old_values && task.skips_versions_of(spec)),
+        drops_repeats_(store_ != nullptr && spec.allows_skipping && task.holds_results()) {}
 
   void process(const Event& event, Side) override {
     if (event.key == nullptr) return drop(DropCause::null_key);
-    if (skips_versions_ && hold_back(event)) return;
+    if ((drops_repeats_ && is_stored(event)) || (skips_versions_ && hold_back(event))) return;
     const void* old_value = nullptr;
     if (store_ != nullptr) {
       const NullableBytes key = keys_.encode(event.key);
@@ -46,6 +47,15 @@ class TableNode final : public Node {
   }
 
  private:
+  // Whether the changes of a cut have left the row as it was.
+  bool is_stored(const Event& event) {
+    const Slot slot = slot_of(format_, event.window);
+    const NullableBytes key = keys_.encode(event.key);
+    if (!key || store_->has_expired(slot)) return false;
+    const Cell* cell = store_->find(*key, slot);
+    return cell == nullptr ? event.value == nullptr : values_.encode(event.value) == NullableBytes(cell->bytes);
+  }
+
   bool hold_back(const Event& event) {
     const Slot slot = slot_of(format_, event.window);
     // The store keeps no headers, and a flush could not name the input record of a result that is refused.
@@ -67,6 +77,7 @@ class TableNode final : public Node {
   Serializer keys_;
   Serializer values_;
   bool skips_versions_;
+  bool drops_repeats_;
 };
 
 // A filter is a mapper that returns the row or null.

@@ -2,6 +2,7 @@
 // runtime or the local executor feeds it and implements TaskHost. After error() is set, it must be discarded.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <functional>
 #include <list>
@@ -222,6 +223,17 @@ class Task {
   bool skips_versions_of(const NodeSpec& node) const {
     return node.allows_skipping && options_.combines_updates && options_.skips_versions;
   }
+  // See follow_cuts(). Until end_cut(), what the task has processed may be a part of a cut.
+  bool follows_cuts() const { return plan_.graph.cuts.log != nullptr; }
+  void begin_cut(std::int64_t time) {
+    is_within_cut_ = true;
+    cut_time_ = std::max(cut_time_, time);
+  }
+  void end_cut() { is_within_cut_ = false; }
+  bool is_within_cut() const { return is_within_cut_; }
+  bool holds_results() const { return plan_.graph.cuts.holds_results; }
+  // The time that results depend on.
+  std::int64_t clock() { return follows_cuts() ? cut_time_ : host_.wall_clock(); }
   // The cached object of a table's store.
   TableRow find_row(Store& store, NullableBytes key, Slot slot);
   // Copies a value of a key-value store.
@@ -294,11 +306,13 @@ class Task {
   std::int64_t record_time_ = -1;
   std::int64_t latest_ordered_time_ = max_time;
   std::int64_t advanced_time_ = -1;
+  std::int64_t cut_time_ = 0;
   Watermark watermark_;
   TaskCounters counters_;
   std::size_t current_input_ = 0;
   const kafka::Received* current_record_ = nullptr;  // while its event is forwarded
   bool wants_commit_ = false;
+  bool is_within_cut_ = false;
   bool has_closed_ = false;
   bool has_passed_outlier_ = false;
   bool has_failed_cleanly_ = false;

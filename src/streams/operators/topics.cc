@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <iterator>
+#include <set>
 #include <tuple>
 #include <vector>
 
@@ -247,6 +248,31 @@ void observe_drops(Graph& graph, DropObserver observer) {
 void keep_notes(Graph& graph, std::shared_ptr<TaskNotes> notes) {
   const_cast<GraphBody&>(graph.body()).notes = std::move(notes);
 }
+
+void mark_auxiliary(Graph& graph, std::string_view store) {
+  for (StoreDefinition& definition : const_cast<GraphBody&>(graph.body()).stores)
+    if (definition.name == store) definition.is_auxiliary = true;
+}
+
+bool can_follow_cuts(const Graph& graph) {
+  const Result<Plan> plan = Plan::create(graph.body());
+  if (!plan || plan->subtopologies.contains(global_subtopology)) return false;
+  // A subtopology is taken out once none that is left writes its inputs.
+  std::set<std::int32_t> left;
+  for (const auto& [index, part] : plan->subtopologies) left.insert(index);
+  const auto is_free = [&](std::int32_t index) {
+    const Subtopology& part = plan->subtopologies.at(index);
+    return !part.closes_windows && std::ranges::none_of(plan->graph.nodes, [&](const NodeSpec& node) {
+      return node.topic && !node.parents.empty() && left.contains(node.subtopology) &&
+             std::ranges::count(part.inputs, *node.topic) > 0;
+    });
+  };
+  for (auto free = std::ranges::find_if(left, is_free); free != left.end(); free = std::ranges::find_if(left, is_free))
+    left.erase(free);
+  return left.empty();
+}
+
+void follow_cuts(Graph& graph, const CutOptions& options) { const_cast<GraphBody&>(graph.body()).cuts = options; }
 
 NodeId Graph::source(std::string topic, Format format, TimestampExtractor timestamp) {
   const std::size_t index = body_->add_topic({std::move(topic)});

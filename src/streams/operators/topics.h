@@ -26,5 +26,12 @@ NodeId repartition_strays(Graph& graph, NodeId stream, const StoreSpec& rows, st
 
 void observe_drops(Graph& graph, DropObserver observer);
 void keep_notes(Graph& graph, std::shared_ptr<TaskNotes> notes);
+// See StoreDefinition::is_auxiliary.
+void mark_auxiliary(Graph& graph, std::string_view store);
+
+// Whether a cut can end: no operator waits for event time, and no subtopology reads what depends on its own output.
+bool can_follow_cuts(const Graph& graph);
+// Makes the tasks process their input cut by cut (docs/decisions/0046-cuts.md). That needs exactly-once.
+void follow_cuts(Graph& graph, const CutOptions& options);
 
 }  // namespace highwater::streams

@@ -74,7 +74,8 @@ std::string Statement::encode() const {
                   task.held == max_time ? -1 : std::max<std::int64_t>(task.held, 0), task.newest, task.disorder,
                   waiting.end, waiting.time, list_text(route.outputs), list_text(route.writers));
   for (const auto& [index, value] : cursors) fmt::format_to(std::back_inserter(text), "{}:{},", index, value);
-  if (task.dropped >= 0) fmt::format_to(std::back_inserter(text), ";{}", task.dropped);
+  if (task.dropped >= 0 || cut.number > 0) fmt::format_to(std::back_inserter(text), ";{}", task.dropped);
+  if (cut.number > 0) fmt::format_to(std::back_inserter(text), ";{};{};{}", cut.number, cut.time, revision);
   append_note(text, note);
   return text;
 }
@@ -111,7 +112,9 @@ std::optional<Statement> Statement::decode(std::string_view text) {
   if (!take_number(text, ';', read.task.disorder) || !take_number(text, ';', read.waiting.end) ||
       !take_number(text, ';', read.waiting.time, std::int64_t{-1}) || !take_lists(text, read))
     return std::nullopt;
-  if (!text.empty() && !take_number(text, ';', read.task.dropped)) return std::nullopt;
+  if (!text.empty() && !take_number(text, ';', read.task.dropped, std::int64_t{-1})) return std::nullopt;
+  for (std::int64_t* number : {&read.cut.number, &read.cut.time, &read.revision})
+    if (!text.empty() && !take_number(text, ';', *number)) return std::nullopt;
   return read;
 }
 

@@ -9,7 +9,7 @@
 #include <string>
 #include <string_view>
 
-#include "streams/state/encoding.h"
+#include "streams/cuts/cut_report.h"
 
 namespace highwater::streams {
 
@@ -70,6 +70,8 @@ struct Statement {
   Waiting waiting = {};
   std::int64_t finished = -1;  // if the task is_unfinished: the offset of its last commit that was not
   std::string note = {};       // see TaskNotes
+  Cut cut = {};                // whose result the task has, if it follows cuts and has a whole one
+  std::int64_t revision = 0;   // of that result; see StageShape
 
   // The offset before which all records have their results.
   std::int64_t finished_offset(std::int64_t committed) const { return task.is_unfinished ? finished : committed; }

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <ranges>
+#include <utility>
 
 namespace highwater::streams {
 namespace {
@@ -85,14 +86,30 @@ void TaskInput::set_merge(std::unique_ptr<OrderedBuffer> buffer) {
   ends_with_tombstone = is_jump = false;
 }
 
+std::span<const kafka::Received> TaskInput::pass_gate(std::span<const kafka::Received> records) {
+  if (!is_gated) return records;
+  const auto first_early =
+      early.empty() ? std::ranges::lower_bound(records, end, {}, &kafka::Received::offset) : records.begin();
+  for (auto record = first_early; record != records.end(); ++record) early.push(*record);
+  return {records.begin(), first_early};
+}
+
+void TaskInput::add_available(Ends& ends) {
+  observed = available;
+  TopicEnds& of_topic = ends[partition.topic];
+  of_topic.id = topic_id;
+  of_topic.raise(partition.index, available);
+}
+
 bool TaskInput::unload() {
+  const bool had_early = !std::exchange(early, {}).empty();
   if (merge) {
     merge->unload();
     front_timestamp.reset();
-    return false;
+    return had_early;
   }
   // The task has already counted an outlier.
-  if (queue.empty() || (front_timestamp && front_order_time >= 0)) return false;
+  if (queue.empty() || (front_timestamp && front_order_time >= 0)) return had_early;
   set_merge(nullptr);
   return true;
 }
@@ -152,6 +169,8 @@ TaskInputs::Need TaskInputs::judge(const Task& task, const TaskInput& input, con
 
 bool TaskInputs::has_no_earlier_unseen(const Task& task, TaskInput& input, Candidate candidate) {
   if (input.is_ignored || input.is_overdue) return true;
+  // The writers have finished the cut.
+  if (input.is_gated) return block_on(input, input.has_read(input.end) ? Need::nothing : Need::records);
   // Data that is loaded while the task runs may be older than the candidate.
   if (!input.has_writers && input.fetched < input.end && !input.merge) return block_on(input, Need::records);
   const Frontier* reached = input.progress.reached([&](std::int64_t end) { return input.has_read(end); });
@@ -198,13 +217,16 @@ void TaskInputs::pass_future_row(TaskInput& input) {
 // Compares the prepared record with those after it, unless they are still to come.
 void TaskInputs::check_jump(Task& task, TaskInput& input) const {
   const std::int64_t time = input.front_timestamp.value_or(-1);
-  const bool lacks_probes = (input.lag > 0 && input.queue.size() <= outlier_probes.back()) ||
-                            (time <= horizon_ && input.probes.waits(input.queue.size(), time, input.last_time));
+  const std::size_t queued = input.queue.size(), known = queued + input.early.size();
+  const bool lacks_probes = (input.lag > 0 && known <= outlier_probes.back()) ||
+                            (time <= horizon_ && input.probes.waits(known, time, input.last_time));
   if (lacks_probes && input.will_fetch()) return;
   input.is_jump = false;
   std::vector<Header> headers;
   const auto time_at = [&](std::size_t distance) {
-    return distance < input.queue.size() ? time_of(task, input, input.queue.at(distance, headers)) : -1;
+    if (distance >= known) return std::int64_t{-1};
+    return time_of(task, input,
+                   distance < queued ? input.queue.at(distance, headers) : input.early.at(distance - queued, headers));
   };
   if (is_outlier(time, time_at)) pass_outlier(task, input);
 }

@@ -13,6 +13,7 @@
 #include <optional>
 #include <span>
 
+#include "streams/cuts/cut_report.h"
 #include "streams/operators/task.h"
 #include "streams/runtime/future_wait.h"
 #include "streams/runtime/input_progress.h"
@@ -69,15 +70,21 @@ struct TaskInput {
   std::map<std::int64_t, std::int64_t> row_times;
   bool ends_with_tombstone = false;  // no row has been queued since one
   kafka::Received tombstone;         // the first record with its new timestamp
+  // In a task that follows cuts, the partition seems to end at `end`, and `fetched` stops at the first early record.
+  bool is_gated = false;
+  RecordQueue early;            // what was fetched from `end` on
+  std::int64_t available = -1;  // the last stable offset, as far as it is known
+  std::int64_t observed = -1;   // the highest of those that a cut was asked for
+  std::int64_t stir_at = 0;     // when to remind the writer of early records
 
   bool is_empty() const { return merge ? merge->is_empty() : queue.empty(); }
-  bool must_read() const { return merge ? is_awaited || merge->must_read() : queue.empty(); }
+  bool must_read() const { return early.empty() && (merge ? is_awaited || merge->must_read() : queue.empty()); }
   bool has_read(std::int64_t offset) const { return merge ? merge->has_read(offset) : fetched >= offset; }
   std::int64_t position() const {
     if (merge) return merge->position();
     return queue.empty() ? fetched : queue.front().offset;
   }
-  std::size_t bytes() const { return merge ? merge->bytes() : queue.bytes(); }
+  std::size_t bytes() const { return early.bytes() + (merge ? merge->bytes() : queue.bytes()); }
   std::int64_t known_end() const { return std::max(end, fetched + lag); }
   bool has_order_time() const { return front_timestamp && !is_jump; }
   bool has_news() const {
@@ -96,6 +103,7 @@ struct TaskInput {
   }
   bool checks_future() const { return is_table || passes_future; }
   void set_fetched(std::int64_t offset) {
+    if (!early.empty()) offset = early.front().offset;
     fetched = offset;
     seen = std::max(seen, offset);
     if (merge) merge->advance(offset);
@@ -105,8 +113,12 @@ struct TaskInput {
     using Goal = OrderedBuffer::Goal;
     const auto offset = merge ? merge->take_seek(is_awaited ? Goal::frontier : Goal::head) : std::nullopt;
     fetched = offset.value_or(fetched);
+    if (offset) early = {};
     return offset.has_value();
   }
+  // Keeps the early records, and returns the others.
+  std::span<const kafka::Received> pass_gate(std::span<const kafka::Received> records);
+  void add_available(Ends& ends);
   // Discards the queue. The consumer must then continue at `fetched`.
   void set_merge(std::unique_ptr<OrderedBuffer> buffer);
   // Frees the records, to read them again later. Returns whether the consumer must then continue at `fetched`.

@@ -47,7 +47,7 @@ const TaskTime& TaskOutput::state_time() {
   // Only a result shows whether the task changes timestamps.
   if (reached >= 0 && time_.newest >= 0) time_.time = std::min(reached, now);
   time_.dropped = time_.newest >= 0 ? -1 : std::max(time_.dropped, std::min(reached, now));
-  time_.is_unfinished = task_->has_deferred_work();
+  time_.is_unfinished = task_->has_deferred_work() || task_->is_within_cut();
   return time_;
 }
 
@@ -86,6 +86,7 @@ Result<void> TaskOutput::send(std::size_t topic, kafka::Record& record, Nullable
         record.timestamp > writer_.latest_timestamp(topic))
       record.timestamp = wall_clock_ms();
   }
+  has_written_ = true;
   Result<void> sent = writer_.send(topic, record, partition_key);
   if (sent) note_timestamp(topic, record.timestamp.value_or(0));
   return sent;

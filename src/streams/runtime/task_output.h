@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <utility>
 #include <vector>
 
 #include "streams/runtime/statement.h"
@@ -34,6 +35,8 @@ class TaskOutput final : public TaskHost {
   void resume(const TaskTime& stated);
   // For a commit, after a flush.
   const TaskTime& state_time();
+  // Whether it has sent a record since the last call.
+  bool take_has_written() { return std::exchange(has_written_, false); }
 
   Result<void> send(std::size_t topic, kafka::Record& record, NullableBytes partition_key) override;
   Result<bool> read_global(std::size_t store, std::string_view key, std::string& value) override {
@@ -61,6 +64,7 @@ class TaskOutput final : public TaskHost {
   std::int64_t latest_timestamp_ = -1;  // that all its topics accept, when last computed
   std::vector<Header> headers_;
   WriterTime::Buffer buffer_{};
+  bool has_written_ = false;
 };
 
 }  // namespace highwater::streams

@@ -22,10 +22,11 @@ Result<Milliseconds> Worker::step() {
   const std::int64_t end = monotonic_ms() + step_ms;
   do {
     delay_ = kafka::Task::until_woken;
-    for (const auto part : {&Worker::adopt_writers, &Worker::follow_turn, &Worker::update_pauses, &Worker::poll,
-                            &Worker::apply_assignment, &Worker::restore, &Worker::process, &Worker::serve_waits,
-                            &Worker::serve_merges, &Worker::follow_wall_clock, &Worker::close_idle_windows,
-                            &Worker::update_pauses, &Worker::limit_memory, &Worker::run_timers})
+    for (const auto part :
+         {&Worker::adopt_writers, &Worker::follow_turn, &Worker::update_pauses, &Worker::poll,
+          &Worker::apply_assignment, &Worker::restore, &Worker::take_orders, &Worker::process, &Worker::ask_for_cuts,
+          &Worker::finish_cuts, &Worker::serve_waits, &Worker::serve_merges, &Worker::follow_wall_clock,
+          &Worker::close_idle_windows, &Worker::update_pauses, &Worker::limit_memory, &Worker::run_timers})
       if (ok()) (this->*part)();
   } while (ok() && delay_ == kafka::Task::at_once && monotonic_ms() < end);
   if (ok()) refresh_positions();
@@ -90,6 +91,8 @@ void Worker::poll() {
     if (input->checks_future())
       expire_future(*task, active_at_);  // which rows are from the future depends on the clock
     input->probes.note_records(active_at_);
+    run = input->pass_gate(run);
+    if (run.empty()) return;
     const std::lock_guard lock(task->shared->mutex);
     task->inputs.add(*task->shared->task, *input, run, 2 * queue_limit(), time_slice());
   });
@@ -102,7 +105,9 @@ void Worker::process_subtopology(std::int32_t subtopology, std::int64_t now) {
     owned->inputs.buffers_all = aligns || !owned->shared->task->subtopology().ordered_outputs.empty();
     owned->inputs.clear_blocks();
     if (owned->inputs.buffers_all || instance_.plan.graph.ignores_outliers || instance_.options.commits_early)
-      for (TaskInput& input : owned->inputs.partitions) input.lag = consumer_->lag(input.partition).value_or(0);
+      for (TaskInput& input : owned->inputs.partitions)
+        input.lag = input.is_gated ? std::max<std::int64_t>(input.end - input.fetched, 0)
+                                   : consumer_->lag(input.partition).value_or(0);
     limit_ordered_time(*owned);
     expire_future(*owned, now);
   }
@@ -132,7 +137,8 @@ void Worker::resume_work(OwnedTask& owned) {
   } while (task.has_deferred_work() && !slice.is_over());
   // Otherwise every commit of a busy task could find it unfinished, and its readers would wait forever.
   const auto is_stated = [](const TaskInput& input) { return input.finished == input.committed; };
-  if (!task.has_deferred_work() && !std::ranges::all_of(owned.inputs.partitions, is_stated)) task.request_commit();
+  if (!task.has_deferred_work() && cuts_ == nullptr && !std::ranges::all_of(owned.inputs.partitions, is_stated))
+    task.request_commit();
   has_uncommitted_work_ = has_uncommitted_input_ = true;
   active_at_ = monotonic_ms();
   run_again_in(0);
@@ -148,9 +154,13 @@ void Worker::process() {
   for (auto& [id, owned] : tasks_) {
     const std::lock_guard lock(owned.shared->mutex);
     Task& task = *owned.shared->task;
-    if (owned.shared->role == Role::active && !is_held()) {
-      has_uncommitted_work_ |= task.punctuate(Clock::wall_clock, wall_clock);
-      if (const auto due = task.next_punctuation(Clock::wall_clock)) run_again_in(*due - wall_clock);
+    const bool awaits_order = cuts_ != nullptr && parts_.at(id.subtopology).cut.phase == StageCut::Phase::idle;
+    if (owned.shared->role == Role::active && !is_held() && !awaits_order) {
+      const std::int64_t clock = task.clock();
+      has_uncommitted_work_ |= task.punctuate(Clock::wall_clock, clock);
+      // A later time needs another cut.
+      if (const auto due = task.next_punctuation(Clock::wall_clock); due && (cuts_ == nullptr || *due <= clock))
+        run_again_in(*due - clock);
       resume_work(owned);
       wants_commit |= task.take_commit_request();
     }
@@ -189,7 +199,10 @@ void Worker::refresh_positions() {
     const Result<std::int64_t> position = consumer_->position(partition);
     // A start that was left to auto.offset.reset is known, or fails, only in a later poll.
     if (!position && entry.second->fetched < 0) continue;
-    if (ok(position)) entry.second->set_fetched(*position);
+    if (!ok(position)) return;
+    entry.second->set_fetched(*position);
+    if (entry.second->is_gated)
+      entry.second->available = std::max(entry.second->available, *position + consumer_->lag(partition).value_or(0));
     has_uncommitted_work_ |= entry.second->has_news();
   }
 }
@@ -199,7 +212,8 @@ void Worker::refresh_ends() {
   if (!ok() || active_inputs_.empty()) return;
   Result<kafka::Offsets> ends = consumer_->offsets_for(owned_, kafka::latest);
   if (!ok(ends)) return;
-  for (const auto& [partition, entry] : active_inputs_) entry.second->end = (*ends)[partition];
+  for (const auto& [partition, entry] : active_inputs_)
+    (entry.second->is_gated ? entry.second->available : entry.second->end) = (*ends)[partition];
   ends_listed_at_ = monotonic_ms();
 }
 
@@ -335,6 +349,7 @@ void Worker::update_health() {
   std::optional<Error> trouble = consumer_->trouble();
   if (trouble && is_missing_topic(*trouble) && lacks_source()) trouble.reset();
   if (!trouble) trouble = restorer_.trouble();
+  if (!trouble && cuts_ != nullptr) trouble = cuts_->trouble();
   if (trouble || obstacle_) runner_.set_obstacle(obstacle_ = std::move(trouble));
   const auto is_done = [](const auto& entry) { return entry.second.second->committed >= entry.second.second->end; };
   if (state_ == State::running && (is_paused_ || std::ranges::all_of(active_inputs_, is_done))) runner_.on_success();
@@ -348,9 +363,12 @@ void Worker::publish() {
   for (const auto& [id, task] : tasks_) {
     TaskStatus entry{id.subtopology, id.partition, task.shared->role, restorer_.lag(*task.shared)};
     for (const TaskInput& input : task.inputs.partitions) {
-      const std::int64_t end = std::max(input.end, input.fetched + consumer_->lag(input.partition).value_or(0));
-      // A task with deferred work has not caught up.
-      const std::int64_t limit = task.shared->task->has_deferred_work() && end > 0 ? end - 1 : max_time;
+      const std::int64_t end = std::max(
+          input.end, input.is_gated ? input.available : input.fetched + consumer_->lag(input.partition).value_or(0));
+      // A task with deferred work, or with the results of a cut that has not ended, has not caught up.
+      const bool is_unfinished = task.shared->task->has_deferred_work() ||
+                                 (task.shared->task->is_within_cut() && input.finished < input.position());
+      const std::int64_t limit = is_unfinished && end > 0 ? end - 1 : max_time;
       entry.inputs.push_back(
           {input.partition, std::min(input.position(), limit), std::min(input.committed, limit), end});
     }

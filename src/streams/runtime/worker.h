@@ -6,6 +6,7 @@
 #pragma once
 
 #include <algorithm>
+#include <atomic>
 #include <cstdint>
 #include <map>
 #include <memory>
@@ -15,11 +16,13 @@
 #include <vector>
 
 #include "client/internal/read_turn.h"
+#include "streams/runtime/cut_log.h"
 #include "streams/runtime/group_link.h"
 #include "streams/runtime/interval_timer.h"
 #include "streams/runtime/job_runner.h"
 #include "streams/runtime/key_placement.h"
 #include "streams/runtime/restorer.h"
+#include "streams/runtime/stage_cut.h"
 #include "streams/runtime/subtopology_progress.h"
 #include "streams/runtime/task_alignment.h"
 #include "streams/runtime/task_output.h"
@@ -53,6 +56,8 @@ class Worker final : public Job {
     Positions kept;    // stored with each commit: what it has read of deleted topics, in case they are restored
     std::string note;  // of its last statement
     kafka::Offsets shared_ends;  // of the inputs that were restored since its last commit; see InputStart
+    Cut whole;                   // whose result it has, unless it is changing that
+    Cut stated;                  // the same at its last commit
   };
   // What the tasks of a subtopology share.
   struct Part {
@@ -61,6 +66,7 @@ class Worker final : public Job {
     std::optional<SubtopologyProgress> progress;  // set while a task is active
     bool has_writers = false;                     // one of its inputs has
     std::int64_t observed_at = 0;
+    StageCut cut;
   };
 
   // Keeps the first error, which ends the worker.
@@ -128,6 +134,21 @@ class Worker final : public Job {
   std::optional<std::int64_t> next_observation(const Part& part, const OwnedTask& owned) const;
   void serve_waits();
   void serve_merges();
+
+  // worker_cuts.cc: processing the input cut by cut
+  void listen_to_cuts();
+  void resume_cut(OwnedTask& owned);
+  StageShape shape_of(std::int32_t subtopology) const;
+  CutReport report_of(CutReport::Kind kind, std::int32_t subtopology);
+  bool keep_joined(std::int32_t subtopology, StageCut& stage);
+  void take_orders();
+  void begin_cut(OwnedTask& owned, const CutOrder& order);
+  void ask_for_cuts();
+  void check_lost_input(std::span<OwnedTask* const> tasks, StageCut& stage);
+  void release_results(std::int32_t subtopology, StageCut& stage);
+  Result<Ends> list_outputs(std::int32_t subtopology, const CutOrder& order);
+  void report_cut(std::int32_t subtopology, StageCut& stage);
+  void finish_cuts();
 
   // worker_time.cc: aligned tasks, records from the future, and idle windows
   void start_time_order(OwnedTask& owned);
@@ -218,6 +239,9 @@ class Worker final : public Job {
   std::int64_t ends_listed_at_ = 0;
   std::uint64_t served_lag_requests_ = 0;
   std::uint64_t seen_note_edits_ = 0;
+  CutLog* cuts_ = instance_.plan.graph.cuts.log;
+  std::shared_ptr<std::atomic<bool>> has_cut_news_ = std::make_shared<std::atomic<bool>>();
+  std::shared_ptr<void> cut_listener_;
   std::optional<Error> obstacle_;  // as the runner knows it
   std::unique_ptr<kafka::Consumer> consumer_;
   std::unique_ptr<Writer> writer_;

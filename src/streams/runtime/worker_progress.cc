@@ -59,10 +59,10 @@ void Worker::resume_progress(OwnedTask& owned) {
   Task& task = *owned.shared->task;
   const Plan& plan = instance_.plan;
   const Subtopology& part = task.subtopology();
-  const Positions saved =
-      part.stores.empty()
-          ? logged_at_start_
-          : decode_positions(task.store(part.stores.front()).inputs().value_or("")).value_or(Positions());
+  Positions saved = part.stores.empty() ? logged_at_start_ : Positions();
+  // A store that was added later has none.
+  for (const std::size_t store : part.stores)
+    if (saved.empty()) saved = decode_positions(task.store(store).inputs().value_or("")).value_or(Positions());
   open_note(owned, saved);
   TaskTime stated;
   for (TaskInput& input : owned.inputs.partitions) {
@@ -141,6 +141,7 @@ void Worker::adopt_writers() {
   std::shared_ptr<const Writers> writers = instance_.writers();
   if (writers == writers_) return;
   writers_ = std::move(writers);
+  *has_cut_news_ = true;
   Routes routes = describe_routes(instance_.plan, topics_, settings_.application_id, *writers_);
   has_uncommitted_work_ |= routes != routes_ && !active_inputs_.empty();
   routes_ = std::move(routes);
@@ -153,9 +154,10 @@ void Worker::adopt_writers() {
         const std::set<std::string>& own = routes_.at(input.partition.topic).writers.value();
         options.inputs.insert(input.partition);
         options.writers[input.partition.topic] = waits ? own : std::set<std::string>();
-        input.has_writers = waits && !own.empty();
-        input.is_ignored = settings_.max_idle_ms < 0 ||
-                           (input.has_writers && settings_.order_timeout_ms == 0 && !input.requires_order);
+        const bool has_writers = waits && !own.empty();
+        input.has_writers = has_writers && !input.is_gated;
+        input.is_ignored =
+            settings_.max_idle_ms < 0 || (has_writers && settings_.order_timeout_ms == 0 && !input.requires_order);
         input.progress = {};
         part.has_writers |= input.has_writers;
       }
@@ -173,6 +175,8 @@ kafka::CommittedOffsets Worker::state_progress() {
     const std::lock_guard lock(owned.shared->mutex);
     owned.shared->task->flush();
     statement.task = owned.output->state_time();
+    statement.cut = owned.stated = owned.whole;
+    statement.revision = instance_.plan.graph.cuts.revision;
     if (statement.task.is_unfinished) run_again_in(0);
     if (!ok(owned.shared->check())) break;
     std::size_t longest = 0;
@@ -334,7 +338,7 @@ void Worker::serve_waits() {
   waits_.clear();
   waiting_ = 0;
   is_observing_ = false;
-  if (is_held()) return;
+  if (is_held() || cuts_ != nullptr) return;
   commit_for_readers();
   for (auto& [subtopology, part] : parts_) {
     const std::int64_t now = monotonic_ms();

@@ -61,6 +61,7 @@ void Worker::connect() {
                                      [this](Milliseconds waited) { return on_slow_write(waited); });
   consumer_->on_topic_event([this](const kafka::TopicEvent& event) { return on_topic_event(event); });
   consumer_->on_ready(runner_.waker());
+  listen_to_cuts();
 
   std::vector<std::string> topics;
   for (const auto& [index, part] : instance_.plan.subtopologies)
@@ -99,6 +100,7 @@ void Worker::suspend() {
   assigned_.reset();
   waits_.clear();
   waiting_ = 0;
+  for (auto& [index, part] : parts_) part.cut = {};
   for (auto& [id, task] : tasks_) {
     close_note(id);
     task.shared->role = Role::standby;
@@ -201,8 +203,11 @@ void Worker::activate(OwnedTask& task) {
   }
   const std::lock_guard lock(task.shared->mutex);
   if (!ok(task.shared->check())) return;
+  // It may have stopped within a cut.
+  if (cuts_ != nullptr) operators.begin_cut(0);
   operators.start();
   resume_progress(task);
+  if (cuts_ != nullptr) resume_cut(task);
   start_time_order(task);
   task.shared->role = Role::active;
   has_uncommitted_work_ = true;

@@ -120,6 +120,12 @@ Result<void> Worker::on_topic_event(const kafka::TopicEvent& event) {
   }
   if (!can_continue) return lost_state(event.text + ". To continue, set the group's offset for this partition");
   instance_.warn(event.text);
+  if (TaskInput& gated = *input->second.second; gated.is_gated && event.kind == Kind::log_truncated) {
+    gated.available = gated.observed = -1;
+    cuts_->forget(topic);
+    if (!std::exchange(gated.early, {}).empty() && event.next && event.next->offset > gated.fetched)
+      HW_TRY(consumer_->seek_to(event.partition, {gated.topic_id, gated.fetched}));
+  }
   if (const auto& notes = instance_.plan.graph.notes; notes && event.kind == Kind::records_removed) {
     const TaskOptions& task = input->second.first->shared->task->options();
     notes->on_removed({task.subtopology, task.partition}, event);

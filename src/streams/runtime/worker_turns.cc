@@ -45,8 +45,10 @@ void Worker::follow_turn() {
 
 // Those may be waiting for a turn.
 bool Worker::waits_for_writers(std::int64_t now) const {
+  const auto needs_observation = [](const auto& entry) { return entry.second.inputs.needs_observation(); };
+  const auto needs_cut = [](const auto& entry) { return !entry.second.second->early.empty(); };
   return now - std::max(processed_at_, active_at_) >= blocked_turn_ms &&
-         std::ranges::any_of(tasks_, [](const auto& entry) { return entry.second.inputs.needs_observation(); });
+         (std::ranges::any_of(tasks_, needs_observation) || std::ranges::any_of(active_inputs_, needs_cut));
 }
 
 // With hundreds of queries, an equal share is so small that each poll would be followed by a checkpoint.

@@ -108,6 +108,8 @@ class Store {
   void scan_slots(std::string_view key, std::int64_t from, std::int64_t to, const SlotVisitor& visit);
   // Copies the next unexpired entries. A page may be empty before the cursor is done.
   std::vector<StoredEntry> next_page(Cursor& cursor);
+  // The entries are now those of this cut.
+  void mark_cut(std::int64_t /*number*/) {}
   // Reads all entries.
   std::uint64_t count_entries();
 

@@ -1,0 +1,25 @@
+#include "sql/runtime/cut_use.h"
+
+#include <algorithm>
+
+#include "sql/runtime/query_supervisor.h"
+#include "streams/operators/topics.h"
+#include "streams/runtime/settings.h"
+
+namespace highwater::sql {
+
+CutUse cut_use_of(const ServerSettings& settings, const PersistentQuery& query) {
+  if (!query.plan->rules.is_view && query.kind != PersistentQuery::Kind::source_table) return CutUse::never;
+  const auto read = streams::Settings::read(application_config(settings, query));
+  if (!read || !read->is_exactly_once) return CutUse::never;
+  const SqlResult<Topology> topology = persistent_topology(*query.plan, *query.target, {settings.registry});
+  if (!topology || !streams::can_follow_cuts(topology->graph)) return CutUse::never;
+  return read->order_timeout_ms == 0 ? CutUse::always : CutUse::without_writers;
+}
+
+bool follows_cuts(CutUse use, const streams::Writers& writers) {
+  const auto is_written = [](const auto& entry) { return !entry.second.empty(); };
+  return use == CutUse::always || (use == CutUse::without_writers && std::ranges::none_of(writers, is_written));
+}
+
+}  // namespace highwater::sql
