@@ -45,7 +45,7 @@ def postgres_session(stack: contextlib.ExitStack, port: int) -> Read:
 def http_session(stack: contextlib.ExitStack, server: Service) -> Read:
     connection = stack.enter_context(contextlib.closing(server.connect()))
     connection.connect()
-    connection.auto_open = 0  # a new connection would be another session
+    connection.auto_open = 0  # so that a restart of the server is noticed
 
     def read(query: str) -> tuple[list[Row], bool]:
         connection.request("POST", "/query-stream", json.dumps({"sql": query + ";"}).encode(), {"Content-Type": "application/json"})
@@ -93,7 +93,8 @@ class Reader:
         self.stack = contextlib.ExitStack()
         self.read: Read | None = None
         self.floor = 0  # the earliest commit that explains the session's last answer
-        self.reached: dict[str, int] = {}  # the same for the last answer to each query
+        self.floors: dict[str, int] = {}  # the same for each query
+        self.reached: dict[str, int] = {}  # the same, also from earlier sessions
         self.commits: set[int] = set()
         self.answers = self.warnings = 0
         self.failures: collections.Counter[str] = collections.Counter()
@@ -105,7 +106,7 @@ class Reader:
         query = random.choice(self.queries)
         try:
             if self.read is None:
-                self.read, self.floor = self.connect(self.stack), 0
+                self.read, self.floor, self.floors = self.connect(self.stack), 0, {}
             rows, has_warning = self.read(query)
         except Refusal as refusal:
             self.count_failure(str(refusal))
@@ -128,15 +129,26 @@ class Reader:
         self.failures[re.sub(r"(?<=[ _:-])\d+|CTAS_\w+", "…", message)[:200]] += 1
         time.sleep(0.2)
 
+    def floor_of(self, query: str) -> int:
+        return self.floor
+
     def judge(self, query: str, rows: list[Row]) -> None:
         answer, answers = answer_of(rows), self.history.answers[query]
-        if (commit := answers.first_with(answer, self.floor)) is not None:
-            self.floor = self.reached[query] = commit
+        floor = self.floor_of(query)
+        if (commit := answers.first_with(answer, floor)) is not None:
+            self.floor = self.floors[query] = self.reached[query] = commit
             self.commits.add(commit)
         elif answer in answers.changes:
-            self.faults.append(("a session goes back", f"{self.name}: {query} has the answer of commits {answers.changes[answer][-2:]} after commit {self.floor}"))
+            self.faults.append(("a session goes back", f"{self.name}: {query} has the answer of commits {answers.changes[answer][-2:]} after commit {floor}"))
         else:
-            self.faults.append(("an answer was never true", f"{self.name}: {query} after commit {self.floor}: {str(answer)[:300]}"))
+            self.faults.append(("an answer was never true", f"{self.name}: {query} after commit {floor}: {str(answer)[:300]}"))
+
+
+class HttpReader(Reader):
+    """Each request is a session of its own, so it may read a view that is behind the last one. No query may go back."""
+
+    def floor_of(self, query: str) -> int:
+        return self.floors.get(query, 0)
 
 
 class Readers:
@@ -145,7 +157,7 @@ class Readers:
     def __init__(self, deployment: Deployment, history: History, queries: Sequence[str]) -> None:
         self.history = history
         self.by_server = [[Reader(f"psql {number}", lambda stack, port=port: postgres_session(stack, port), history, queries),
-                           Reader(f"HTTP {number}", lambda stack, server=server: http_session(stack, server), history, queries)]
+                           HttpReader(f"HTTP {number}", lambda stack, server=server: http_session(stack, server), history, queries)]
                           for number, (port, server) in enumerate(zip(deployment.ports, deployment.servers))]
         self.all = [reader for pair in self.by_server for reader in pair]
         self.checks: list[Callable[[], None]] = []  # raise if a wait cannot end
