@@ -32,6 +32,7 @@ inline constexpr std::string_view invalid_authorization = "28000";
 inline constexpr std::string_view invalid_password = "28P01";
 inline constexpr std::string_view unknown_portal = "34000";
 inline constexpr std::string_view unknown_savepoint = "3B001";
+inline constexpr std::string_view serialization_failure = "40001";
 inline constexpr std::string_view rule_violation = "42000";
 inline constexpr std::string_view insufficient_privilege = "42501";
 inline constexpr std::string_view syntax_error = "42601";
@@ -52,6 +53,7 @@ inline constexpr std::string_view wrong_state = "55000";
 inline constexpr std::string_view canceled = "57014";
 inline constexpr std::string_view shutdown = "57P01";
 inline constexpr std::string_view system_error = "58000";
+inline constexpr std::string_view snapshot_too_old = "72000";
 inline constexpr std::string_view internal_error = "XX000";
 }  // namespace sqlstate
 

@@ -27,6 +27,10 @@ std::string_view sqlstate_of(const Error& error) {
       return sqlstate::data_exception;
     case ErrorCause::unsupported:
       return sqlstate::not_supported;
+    case ErrorCause::snapshot_too_old:
+      return sqlstate::snapshot_too_old;
+    case ErrorCause::serialization_failure:
+      return sqlstate::serialization_failure;
     case ErrorCause::other:
       break;
   }

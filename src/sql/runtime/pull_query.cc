@@ -35,6 +35,14 @@ SqlResult<T> checked(streams::Result<T> result) {
   }
 }
 
+std::unexpected<Error> lost_snapshot(const Source& table) {
+  return unavailable(
+      ErrorCause::snapshot_too_old,
+      fmt::format("The snapshot is too old: {} no longer has the state that this query reads, because it "
+                  "has moved or restarted, or an hour has passed. Run the query or transaction again.",
+                  quote_identifier(table.name)));
+}
+
 class PullRun {
  public:
   PullRun(const PullQuery& query, Search search, RowSink& sink)
@@ -91,15 +99,13 @@ class PullRun {
   SqlResult<void> read_partition(std::int32_t partition) {
     if (is_over()) return {};
     HW_TRY(check_lag(partition));
-    HW_TRY(check_revision(partition));
-    streams::Query range{.earliest_start = plan_.earliest_start,
+    if (query_.stop == 0) HW_TRY(check_revision(partition));
+    streams::Query range{.to = &query_.stop,
+                         .earliest_start = plan_.earliest_start,
                          .latest_start = plan_.latest_start,
                          .partition = partition,
                          .allows_stale = query_.reads_standbys};
-    const auto read = [&] {
-      return checked(
-          running_->application.query(view_.store, range, [this](const auto& event) { return visit(event); }));
-    };
+    const auto read = [&] { return read_store(range, [this](const auto& event) { return visit(event); }); };
     const std::uint64_t before = rows_;
     SqlResult<void> result;
     // For a moment after a change of the table's types, the query that runs may have another order.
@@ -124,16 +130,22 @@ class PullRun {
   bool is_over() const { return !continues_ || final_error_; }
 
  private:
+  SqlResult<void> read_store(const streams::Query& query, const streams::Visitor& visitor) const {
+    streams::Result<void> read = running_->application.query(view_.store, query, visitor);
+    if (!read && read.error().kind == streams::Error::Kind::timed_out) return lost_snapshot(*plan_.table);
+    return checked(std::move(read));
+  }
+
   SqlResult<void> read_ranges(streams::Query query, const KeyRanges& wanted) {
     const auto read = [&](const streams::Cursor& cursor, const std::optional<RangeLimit>& limit) {
       query.from = &cursor;
       RangeCounter counter(*view_.order, limit);
-      return checked(running_->application.query(view_.store, query, [&](const streams::Event& event) {
+      return read_store(query, [&](const streams::Event& event) {
         const std::uint64_t before = rows_;
         if ((limit && !counter.needs(row_at(event.key))) || !visit(event)) return false;
         if (limit && rows_ > before) counter.count(row_at(event.key));
         return true;
-      }));
+      });
     };
     HW_TRY(read({.from = std::string(unplaced_keys)}, std::nullopt));
     for (const KeyRange& range : wanted.ranges) {
@@ -189,7 +201,8 @@ class PullRun {
 
   SqlResult<void> conclude(SqlResult<void> result, const PartitionSet& partitions, std::uint64_t rows_before) {
     if (result) done_.insert(partitions.begin(), partitions.end());
-    if (!result && (rows_ != rows_before || result.error().kind != ErrorKind::unavailable))
+    if (!result && (rows_ != rows_before || result.error().kind != ErrorKind::unavailable ||
+                    result.error().cause == ErrorCause::snapshot_too_old))
       final_error_ = result.error();
     return result;
   }
@@ -259,8 +272,10 @@ class PullRun {
                                                    : response.error().text);
     }
     if (result && !response->ok()) {
-      const std::string reason = Json::parse(response->body).value_or(Json())["message"].text();
+      const Json failure = Json::parse(response->body).value_or(Json());
+      const std::string& reason = failure["message"].text();
       result = unavailable(fmt::format("{} responded with {}: {}", server, response->status, reason));
+      if (failure["error_code"].as_int() == lost_snapshot_code) result = lost_snapshot(*plan_.table);
       // An expression has failed there, and would again.
       if (response->status == 400 && plan_.fails_on_error) result = invalid(ErrorCause::bad_value, reason);
     }

@@ -15,6 +15,8 @@
 namespace highwater::sql {
 
 inline constexpr std::string_view forwarded_pull_path = "/highwater/pull";
+// The error_code of a response with ErrorCause::snapshot_too_old.
+inline constexpr int lost_snapshot_code = 50372;
 
 using PartitionSet = std::set<std::int32_t>;
 
@@ -31,6 +33,7 @@ struct PullQuery {
   bool reads_standbys = false;
   std::optional<std::int64_t> max_lag;  // of a standby, in changelog records
   ProcessingLog log;
+  streams::CutNumber stop = 0;  // the snapshot to read; 0 for the store as it is
 };
 
 // The request for another server, which gets partitions_member() added.

@@ -22,9 +22,10 @@ class DecliningSink final : public RowSink {
 
 }  // namespace
 
-SqlResult<void> scan_stream(const PlanPtr& plan, const PushContext& context) {
+SqlResult<void> scan_stream(const PlanPtr& plan, const streams::Ends& ends, const PushContext& context) {
   DecliningSink sink(context.sink);
   HW_ASSIGN(auto reader, open_sources(*plan, context.properties, *context.user_clients, context.execution.registry));
+  reader->end_at(ends);
   HW_ASSIGN(
       const StreamedQueryPtr query,
       start_push_query(plan, std::nullopt, std::move(reader),

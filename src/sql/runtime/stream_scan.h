@@ -6,6 +6,6 @@
 namespace highwater::sql {
 
 // The plan is that of a pull query. The rows go to `context.sink`, until that declines one.
-SqlResult<void> scan_stream(const PlanPtr& plan, const PushContext& context);
+SqlResult<void> scan_stream(const PlanPtr& plan, const streams::Ends& ends, const PushContext& context);
 
 }  // namespace highwater::sql

@@ -67,6 +67,16 @@ SqlResult<void> TopicReader::add_input(Clients& clients, const Input& input) {
   return {};
 }
 
+void TopicReader::end_at(const streams::Ends& ends) {
+  for (std::size_t index = 0; index < queues_.size(); ++index) {
+    Queue& queue = queues_[index];
+    const auto found = ends.find(queue.partition.topic);
+    if (found == ends.end() || (!found->second.id.empty() && found->second.id != queue.topic_id)) continue;
+    queue.end = std::max(found->second.of(queue.partition.index), queue.fetched);
+    classify(index);
+  }
+}
+
 void TopicReader::add_queue(Queue queue) {
   indexes_[queue.partition] = queues_.size();
   queues_.push_back(std::move(queue));

@@ -13,6 +13,7 @@
 
 #include "sql/runtime/scan_slot.h"
 #include "sql/runtime/source_progress.h"
+#include "streams/cuts/cut_report.h"
 #include "streams/runtime/input_progress.h"
 #include "streams/runtime/ordered_buffer.h"
 #include "streams/runtime/probe_wait.h"
@@ -45,6 +46,8 @@ class TopicReader {
   TopicReader& operator=(const TopicReader&) = delete;
   ~TopicReader();
 
+  // Before the first read() of a bounded reader. These replace the ends that the topics had.
+  void end_at(const streams::Ends& ends);
   // Before the first read(). A record then waits until no partition, and no query that writes one, can have an earlier
   // one.
   void keep_order(SourceProgress::Options options, Order order);

@@ -3,6 +3,7 @@
 #include <optional>
 #include <string>
 
+#include "sql/runtime/pull_query.h"
 #include "sql/syntax/lexer.h"
 
 namespace highwater::sql {
@@ -58,10 +59,12 @@ http::Response statement_error(const Error& error, std::string_view statement, s
     text = std::string(*start) + "WITH (...);";
     if (error.quote_bytes > 0) message = message.substr(0, message.size() - error.quote_bytes) + ".";
   }
-  const Json body = Json::object({{"@type", "statement_error"},
-                                  {"error_code", status == 400 ? 40001 : status * 100},
-                                  {"message", message},
-                                  {"statementText", text}});
+  const int code = status == 400 ? 40001 : status * 100;
+  const Json body =
+      Json::object({{"@type", "statement_error"},
+                    {"error_code", error.cause == ErrorCause::snapshot_too_old ? lost_snapshot_code : code},
+                    {"message", message},
+                    {"statementText", text}});
   http::Response response = http::Response::json(status, body);
   response.body.pop_back();
   response.body.reserve(response.body.size() + entities.size() + 16);

@@ -20,6 +20,7 @@
 #include "sql/server/conditions.h"
 #include "sql/server/errors.h"
 #include "sql/server/print.h"
+#include "sql/server/read_cut.h"
 #include "sql/server/renewal.h"
 #include "sql/server/statements.h"
 #include "sql/server/system_tables.h"
@@ -67,6 +68,12 @@ http::Headers key_column_header(const Plan& plan) {
 // Without RETENTION, a store drops a window when it closes, which the user has not asked for.
 bool forgets_windows(const PersistentQuery* query) {
   return query != nullptr && query->plan->analysis.query.window && !query->plan->analysis.query.window->retention;
+}
+
+// Its rows fit into the buffer of a response, so no client can hold it up.
+bool is_small_lookup(const PullPlan& plan) {
+  constexpr std::size_t few_keys = 16;
+  return plan.keys && plan.keys->size() <= few_keys && !plan.table->window;
 }
 
 class QueryRequest {
@@ -199,7 +206,9 @@ class QueryRequest {
     }
     auto writer = std::make_unique<ResultWriter>(*open_, format_, page.limit, page.offset);
     SqlResult<StreamedQueryPtr> query = work(*writer);
-    is_outdated_ = !query && query.error().kind == ErrorKind::unavailable && !writer->has_begun() && may_repeat();
+    is_outdated_ = !query && query.error().kind == ErrorKind::unavailable && !writer->has_begun() &&
+                   (may_repeat() || cut_retry_.prepare(session_, cut_, deadline_, query.error()));
+    cut_ = {};
     has_become_partial_ = false;
     if (is_outdated_) {
       backend_.open_queries.remove(*open_);
@@ -277,10 +286,15 @@ class QueryRequest {
                                           : found->position);
   }
 
+  bool reads_standbys() const { return is_enabled(properties_, "ksql.query.pull.enable.standby.reads"); }
+
   PullQuery pull_query(const PullPlan& plan, const PersistentQuery& source) const {
-    return {plan, source, is_enabled(properties_, "ksql.query.pull.enable.standby.reads"),
+    return {plan,
+            source,
+            reads_standbys(),
             whole_number<std::int64_t>(property_or(properties_, max_lag_property, "")),
-            backend_.processing_log.for_query(open_->query.id)};
+            backend_.processing_log.for_query(open_->query.id),
+            is_forwarded() ? body_["stop"].as_int().value_or(0) : cut_.stop_of(source)};
   }
 
   // The shell shows only one such header.
@@ -301,11 +315,13 @@ class QueryRequest {
 
   // Writes the result of a pull query on these stores and topics, unless it would be partial or wrong.
   SqlResult<StreamedQueryPtr> answer(Columns columns, std::span<const PersistentQuery* const> stores,
-                                     std::vector<SourcePtr> topics, ResultWriter& writer,
+                                     const std::vector<SourcePtr>& topics, ResultWriter& writer,
                                      const std::function<SqlResult<void>()>& read_rows) {
-    AnswerCheck check(session_, stores, std::move(topics), statement_.query);
+    AnswerCheck check(session_, stores, topics, statement_.query);
     if (!is_forwarded()) {
-      HW_ASSIGN(condition_, check.before_rows([&] { return writer.tick(); }));
+      const auto goes_on = [&] { return writer.tick(); };
+      HW_ASSIGN(condition_, check.before_rows(goes_on));
+      HW_ASSIGN(cut_, choose_cut(session_, {stores, topics, is_lookup_, reads_standbys(), deadline_, goes_on}));
     }
     HW_TRY(writer.start(std::move(columns), ResultWriter::Delivery::buffered, notice_of(stores)));
     HW_TRY(read_rows());
@@ -325,13 +341,15 @@ class QueryRequest {
               plan_pull_query(planned_query(), catalog(), scan_policy(), sort_ ? sort_->page : std::nullopt));
     HW_ASSIGN(const PersistentQuery* source, maintainer_of(*plan.table));
     if (only_describes()) return describe(result_columns(plan.columns));
+    is_lookup_ = is_small_lookup(plan);
     const Page forwarded{sort_ ? std::nullopt : query_.limit};
-    return respond(
-        "PULL", is_forwarded() ? forwarded : written_page(), [&](ResultWriter& writer) -> SqlResult<StreamedQueryPtr> {
-          const PullQuery query = pull_query(plan, *source);
-          return answer(result_columns(plan.columns), {&source, 1}, {}, writer,
-                        [&] { return sort_ ? read_sorted(query, *sort_, writer) : read_table(query, writer); });
-        });
+    return respond("PULL", is_forwarded() ? forwarded : written_page(),
+                   [&](ResultWriter& writer) -> SqlResult<StreamedQueryPtr> {
+                     return answer(result_columns(plan.columns), {&source, 1}, {}, writer, [&] {
+                       const PullQuery query = pull_query(plan, *source);
+                       return sort_ ? read_sorted(query, *sort_, writer) : read_table(query, writer);
+                     });
+                   });
   }
 
   // Another server asks for the rows of one scan.
@@ -379,8 +397,9 @@ class QueryRequest {
     HW_ASSIGN(const PlanPtr plan, plan_push_query(query, catalog(), properties_));
     HW_TRY(session_.rights().to_read(*plan));
     const ExecutionContext execution{session_.registry, backend_.processing_log.for_query(open_->query.id)};
-    return scan_stream(plan, {execution, backend_.settings, properties_, backend_.push_state, sink, open_->status,
-                              session_.clients, backend_.own_clients, backend_.commands, backend_.queries});
+    return scan_stream(plan, cut_.ends,
+                       {execution, backend_.settings, properties_, backend_.push_state, sink, open_->status,
+                        session_.clients, backend_.own_clients, backend_.commands, backend_.queries});
   }
 
   SqlResult<void> read_sorted(const PullQuery& query, const SortPlan& sort, RowSink& sink) const {
@@ -397,6 +416,7 @@ class QueryRequest {
     if (is_forwarded()) return pull_locally(query, sink);
     Forwarding forwarding{backend_.peers, forwarded_body(query), session_.forwarded_headers()};
     if (scan) forwarding.body.add("scan", static_cast<std::int64_t>(*scan));
+    if (query.stop != 0) forwarding.body.add("stop", query.stop);
     if (const std::string& zone = statement_.query->session_zone; !zone.empty())
       forwarding.body.add("sessionZone", zone);
     if (session_.system) {
@@ -442,6 +462,10 @@ class QueryRequest {
   bool is_outdated_ = false;         // run_once() has sent nothing, and must be repeated
   std::string condition_, remarks_;  // the two parts of the notice
   bool has_become_partial_ = false;
+  bool is_lookup_ = false;
+  const Instant deadline_ = io::deadline_after(backend_.settings.pull_timeout);  // for a cut
+  ReadCut cut_;
+  CutRetry cut_retry_;
   int repeats_ = 0;
   OpenQueryPtr open_ = std::make_shared<OpenQuery>();  // null once a task has it
 };

@@ -139,7 +139,7 @@ class SqlService final : public services::Service {
     for (const char* path : {"/query", "/query-stream"}) router.add_async("POST", path, query, on_thread(statement));
     router.add_async("POST", forwarded_pull_path, query,
                      on_thread(statement + " application schema partitions otherPartitions scan "
-                                           "sessionZone sessionSettings"));
+                                           "stop sessionZone sessionSettings"));
     router.add_async("POST", "/inserts-stream", [this](const ExchangePtr& it) { run_inserts(backend_, it); },
                      {.run = http::Run::thread,
                       .body = http::Body::streamed,

@@ -12,6 +12,7 @@
 #include "sql/runtime/server_group.h"
 #include "sql/server/open_queries.h"
 #include "sql/server/owners.h"
+#include "sql/server/read_point.h"
 #include "sql/server/registry_access.h"
 #include "sql/server/rights.h"
 #include "sql/server/stalls.h"
@@ -68,6 +69,8 @@ struct Session {
   std::optional<std::string> replaced_query = {};
   bool allows_variables = true;                          // otherwise ${name} in a string is data
   std::shared_ptr<const pg::SystemCatalog> system = {};  // see open_system_catalog()
+  std::shared_ptr<ReadPoint> read_point =
+      std::make_shared<ReadPoint>();  // a connection of the PostgreSQL port keeps one
 
   // Reads the properties, the variables and commandSequenceNumber of a request's body.
   static SqlResult<Session> open(Backend& backend, const http::ExchangePtr& exchange, const Json& body);

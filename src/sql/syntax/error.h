@@ -26,7 +26,7 @@ enum class ErrorKind : std::uint8_t {
   too_many,         // the user's requests together exceed one
 };
 
-// Refines ErrorKind::invalid and ErrorKind::syntax, for clients that expect a code.
+// Refines an ErrorKind, for clients that expect a code.
 enum class ErrorCause : std::uint8_t {
   other,
   unknown_source,
@@ -34,7 +34,9 @@ enum class ErrorCause : std::uint8_t {
   unknown_function,
   duplicate_source,
   bad_value,
-  unsupported,  // valid in PostgreSQL; the text names the construct
+  unsupported,            // valid in PostgreSQL; the text names the construct
+  snapshot_too_old,       // a store lacks the cut that is read
+  serialization_failure,  // a view has never had the cut that a transaction holds
 };
 
 struct Error {
@@ -72,6 +74,11 @@ inline std::unexpected<Error> not_implemented(std::string text, Position positio
 
 inline std::unexpected<Error> unavailable(std::string text) {
   return std::unexpected(Error{ErrorKind::unavailable, std::move(text), {}});
+}
+
+inline std::unexpected<Error> unavailable(ErrorCause cause, std::string text) {
+  return std::unexpected(
+      Error{.kind = ErrorKind::unavailable, .text = std::move(text), .position = {}, .cause = cause});
 }
 
 }  // namespace highwater::sql

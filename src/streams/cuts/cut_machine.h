@@ -60,6 +60,11 @@ class CutMachine {
   const TopicEnds* ends_at(const std::string& topic, const std::string& writer, CutNumber number) const;
   // The newest cut up to `at_most` that all these results have. Nothing if they share none now.
   std::optional<SharedCut> newest_shared(std::span<const ResultId> results, CutNumber at_most = open_ended) const;
+  // The stops at which the result can be read, from the oldest on.
+  std::vector<CutNumber> stops_of(const ResultId& result) const;
+  // Whether all tasks that have the result have started.
+  bool has_joined(const ResultId& result) const;
+  bool has_order(const std::string& application) const;
 
   // The first invariant that does not hold; empty if all do.
   std::string broken_invariant() const;
@@ -100,6 +105,7 @@ class CutMachine {
   std::optional<CutSpan> choose(const Stage& stage) const;
   void schedule(const StageId& id, Stage& stage);
   const Timeline* timeline_of(const std::string& topic, const std::string& writer) const;
+  const Stage* stage_of(const ResultId& result) const;
   const Timeline* timeline_of(const ResultId& result) const;
 
   std::int64_t epoch_ = -1;

@@ -29,12 +29,17 @@ const Timeline* CutMachine::timeline_of(const std::string& topic, const std::str
   return nullptr;
 }
 
-const Timeline* CutMachine::timeline_of(const ResultId& result) const {
+const CutMachine::Stage* CutMachine::stage_of(const ResultId& result) const {
   const std::string& application = result.application;
   for (auto it = stages_.lower_bound({application, 0}); it != stages_.end() && it->first.application == application;
        ++it)
-    if (it->second.shape.is_last && it->second.shape.revision == result.revision) return &it->second.timeline;
+    if (it->second.shape.is_last && it->second.shape.revision == result.revision) return &it->second;
   return nullptr;
+}
+
+const Timeline* CutMachine::timeline_of(const ResultId& result) const {
+  const Stage* stage = stage_of(result);
+  return stage != nullptr ? &stage->timeline : nullptr;
 }
 
 std::int64_t CutMachine::next_due() const {
@@ -87,6 +92,25 @@ std::optional<SharedCut> CutMachine::newest_shared(std::span<const ResultId> res
     shared.stops.push_back(span->stop);
   }
   return shared;
+}
+
+std::vector<CutNumber> CutMachine::stops_of(const ResultId& result) const {
+  std::vector<CutNumber> stops;
+  if (const Timeline* timeline = timeline_of(result))
+    for (const CutSpan& span : timeline->spans()) stops.push_back(span.stop);
+  return stops;
+}
+
+bool CutMachine::has_joined(const ResultId& result) const {
+  const Stage* stage = stage_of(result);
+  return stage != nullptr && std::ssize(stage->members) == stage->shape.tasks;
+}
+
+bool CutMachine::has_order(const std::string& application) const {
+  for (auto it = stages_.lower_bound({application, 0}); it != stages_.end() && it->first.application == application;
+       ++it)
+    if (it->second.order) return true;
+  return false;
 }
 
 std::string CutMachine::broken_invariant() const {

@@ -97,7 +97,7 @@ std::string CutReport::encode() const {
 std::optional<CutReport> CutReport::decode(std::string_view bytes) {
   ReportReader in(bytes);
   if (in.number() != report_format) return std::nullopt;
-  CutReport read{.kind = static_cast<Kind>(in.number(std::to_underlying(Kind::leave))),
+  CutReport read{.kind = static_cast<Kind>(in.number(std::to_underlying(Kind::lease))),
                  .epoch = in.number(max_time),
                  .time = in.number(max_report_time),
                  .newest = in.number(),

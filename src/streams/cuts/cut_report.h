@@ -66,6 +66,7 @@ struct CutReport {
     finish = 3,   // they have committed `cut`, and their output ends at `ends` unless it is unchanged
     stir = 4,     // the result topic of the application of `stage` has records that it has not reported
     leave = 5,    // that application no longer follows cuts
+    lease = 6,    // `ends` has for each application the cuts that the readers of the sender need; see CutLeases
   };
 
   Kind kind = Kind::advance;

@@ -18,6 +18,7 @@ QueryReader::QueryReader(const StoreDefinition& store, const Query& query)
   } else if (query.from != nullptr) {
     range_ = *static_cast<const Cursor*>(query.from);
   }
+  if (store.order && query.to != nullptr) range_.stop = *static_cast<const std::int64_t*>(query.to);
 }
 
 Result<bool> QueryReader::read(const NextPage& next_page, const Visitor& visit) {

@@ -30,7 +30,8 @@ class QueryReader {
   Cursor range_;
 };
 
-// Gives a store an order. In its queries, `from` is then null or points to the Cursor to read, and `to` is unused.
+// Gives a store an order. In its queries, `from` is then null or points to the Cursor to read, and `to` is null or
+// points to that cursor's stop. A query fails with Error::Kind::timed_out if an active task lacks the stop.
 void order_keys(Graph& graph, std::string_view store, const KeyOrder& order);
 
 // On the thread that owns the store.

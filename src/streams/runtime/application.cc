@@ -59,8 +59,13 @@ class ApplicationBody {
                                              Cursor& cursor) const {
     if (const auto shared = instance.find_task(task_of(store, partition))) {
       const std::lock_guard lock(shared->mutex);
-      if (shared->task && (query.allows_stale || shared->role == TaskStatus::Role::active) &&
+      const bool is_active = shared->role == TaskStatus::Role::active;
+      const bool has_stop = shared->task && shared->task->store(store).has_snapshot(cursor.stop);
+      if (shared->task && (has_stop || query.allows_stale || is_active) &&
           !shared->task->store(store).is_converting()) {
+        if (cursor.stop != 0 && !has_stop && is_active)
+          return failure(Error::Kind::timed_out, fmt::format("Partition {} has no snapshot of that cut", partition));
+        if (!has_stop) cursor.stop = 0;  // a standby replica knows no cuts
         const bool was_open = shared->has_open_storage();
         std::vector<StoredEntry> page = shared->task->store(store).next_page(cursor);
         // Reads can open databases faster than their owners close them. One that was closed has nothing to flush.

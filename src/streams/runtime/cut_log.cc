@@ -10,6 +10,7 @@
 #include "common/foundation/base/try.h"
 #include "common/protocol/api/error_code.h"
 #include "streams/runtime/instance.h"
+#include "streams/state/snapshots.h"
 
 namespace highwater::streams {
 namespace {
@@ -117,6 +118,12 @@ std::optional<CutNumber> CutLog::await_cut(const Ends& ends, kafka::Milliseconds
   return machine_.newest().number;
 }
 
+std::shared_ptr<void> CutLog::lease(LeasedCuts cuts) {
+  const MutexLock lock(mutex_);
+  if (leases_.due() == max_time) task_.wake();
+  return leases_.add(std::move(cuts), monotonic_ms());
+}
+
 std::optional<kafka::Error> CutLog::trouble() const {
   const MutexLock lock(mutex_);
   return trouble_;
@@ -161,6 +168,13 @@ std::int64_t CutLog::send(CutReport report) {
 bool CutLog::has_applied(std::int64_t sequence) const {
   const MutexLock lock(mutex_);
   return applied_sequence_ >= sequence;
+}
+
+NeededStops CutLog::needed_stops(const ResultId& result) const {
+  const MutexLock lock(mutex_);
+  const std::vector<CutNumber> stops = machine_.stops_of(result);
+  return {
+      stops.empty() ? 0 : stops.back(), {stops.begin(), stops.end()}, leases_.of(result.application, monotonic_ms())};
 }
 
 // -- Writing --
@@ -218,6 +232,13 @@ kafka::Milliseconds CutLog::propose() {
   return kafka::Task::at_once;
 }
 
+kafka::Milliseconds CutLog::announce_leases() {
+  const std::int64_t now = monotonic_ms();
+  if (std::optional<Ends> leased = leases_.announce(now))
+    queue({.kind = CutReport::Kind::lease, .ends = std::move(*leased)});
+  return leases_.due() == max_time ? kafka::Task::until_woken : Milliseconds(leases_.due() - now);
+}
+
 kafka::Result<void> CutLog::transmit() {
   const std::vector<CutReport> reports = [this] {
     const MutexLock lock(mutex_);
@@ -251,6 +272,10 @@ void CutLog::wake_all() {
 void CutLog::apply(const CutReport& report, std::int64_t offset, std::set<std::string>& changed) {
   if (report.sender == sender_) applied_sequence_ = std::max(applied_sequence_, report.sequence);
   if (report.sender != sender_ && report.kind == CutReport::Kind::advance) advanced_at_ = monotonic_ms();
+  if (report.kind == CutReport::Kind::lease) {
+    if (report.sender != sender_) leases_.receive(report.sender, report.ends, monotonic_ms());
+    return;
+  }
   if (report.kind == CutReport::Kind::reset) {
     // Tasks may have passed a statement that only another server has read so far.
     for (auto& [topic, ends] : stated_)
@@ -351,7 +376,7 @@ kafka::Milliseconds CutLog::step() {
   if (result) result = receive();
   const Milliseconds delay = [this] {
     const MutexLock lock(mutex_);
-    return propose();
+    return std::min(propose(), announce_leases());
   }();
   if (result) result = transmit();
   if (result) return delay;

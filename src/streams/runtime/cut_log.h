@@ -15,9 +15,12 @@
 #include <vector>
 
 #include "common/foundation/base/mutex.h"
+#include "streams/cuts/cut_leases.h"
 #include "streams/cuts/cut_machine.h"
 
 namespace highwater::streams {
+
+struct NeededStops;
 
 class CutLog {
  public:
@@ -57,6 +60,8 @@ class CutLog {
   // Waits for a cut that has all statements so far, and these last stable offsets of sources. Topics with stated
   // ends are left out of `ends`.
   std::optional<CutNumber> await_cut(const Ends& ends, kafka::Milliseconds limit);
+  // The stores of all servers keep their snapshots of these cuts while the result lives, up to max_lease_ms.
+  std::shared_ptr<void> lease(LeasedCuts cuts);
   // Why no cut can be made now.
   std::optional<kafka::Error> trouble() const;
 
@@ -71,6 +76,7 @@ class CutLog {
   // Returns the sequence of the report. It is lost if the machine's epoch is no longer that of the report.
   std::int64_t send(CutReport report);
   bool has_applied(std::int64_t sequence) const;
+  NeededStops needed_stops(const ResultId& result) const;
 
  private:
   using Wake = std::function<void()>;
@@ -80,6 +86,7 @@ class CutLog {
   kafka::Result<void> connect();
   kafka::Result<void> receive();
   kafka::Milliseconds propose() HW_REQUIRES(mutex_);
+  kafka::Milliseconds announce_leases() HW_REQUIRES(mutex_);
   kafka::Result<void> transmit();
   void apply(const CutReport& report, std::int64_t offset, std::set<std::string>& changed) HW_REQUIRES(mutex_);
   Ends unsent_statements() const HW_REQUIRES(mutex_);
@@ -99,6 +106,7 @@ class CutLog {
   mutable Mutex mutex_;
   mutable std::condition_variable changed_;
   CutMachine machine_ HW_GUARDED_BY(mutex_);
+  CutLeases leases_ HW_GUARDED_BY(mutex_);
   std::set<std::string> members_ HW_GUARDED_BY(mutex_);
   std::set<std::string> stated_topics_ HW_GUARDED_BY(mutex_);
   std::set<std::string> unstated_topics_ HW_GUARDED_BY(mutex_);

@@ -168,6 +168,10 @@ class RocksStorage final : public DiskStorage {
     if (staged_.ok()) staged_ = value ? batch_.Put(key, *value) : batch_.Delete(key);
   }
 
+  void stage_removal(std::string_view from, std::string_view end) override {
+    if (staged_.ok()) staged_ = batch_.DeleteRange(from, end);
+  }
+
   Result<void> write() override {
     HW_TRY(open_database());
     if (!std::exchange(exists_, true)) stage(identity_key, identity_);

@@ -22,11 +22,11 @@ Result<Milliseconds> Worker::step() {
   const std::int64_t end = monotonic_ms() + step_ms;
   do {
     delay_ = kafka::Task::until_woken;
-    for (const auto part :
-         {&Worker::adopt_writers, &Worker::follow_turn, &Worker::update_pauses, &Worker::poll,
-          &Worker::apply_assignment, &Worker::restore, &Worker::take_orders, &Worker::process, &Worker::ask_for_cuts,
-          &Worker::finish_cuts, &Worker::serve_waits, &Worker::serve_merges, &Worker::follow_wall_clock,
-          &Worker::close_idle_windows, &Worker::update_pauses, &Worker::limit_memory, &Worker::run_timers})
+    for (const auto part : {&Worker::adopt_writers, &Worker::follow_turn, &Worker::update_pauses, &Worker::poll,
+                            &Worker::apply_assignment, &Worker::restore, &Worker::take_orders, &Worker::process,
+                            &Worker::ask_for_cuts, &Worker::finish_cuts, &Worker::serve_waits, &Worker::serve_merges,
+                            &Worker::follow_wall_clock, &Worker::close_idle_windows, &Worker::update_pauses,
+                            &Worker::limit_memory, &Worker::run_timers, &Worker::trim_snapshots})
       if (ok()) (this->*part)();
   } while (ok() && delay_ == kafka::Task::at_once && monotonic_ms() < end);
   if (ok()) refresh_positions();
@@ -285,6 +285,7 @@ void Worker::limit_memory() {
     }
   }
   if (remaining < memory_.bytes() / 3 * 2) return run_again_in(0);
+  spill_snapshots();
   checkpoint();
   std::size_t kept = 0;
   for (const auto& [id, task] : tasks_) {

@@ -150,6 +150,11 @@ class Worker final : public Job {
   void report_cut(std::int32_t subtopology, StageCut& stage);
   void finish_cuts();
 
+  // worker_snapshots.cc: the earlier states of result stores
+  NeededStops needed_stops() const;
+  void trim_snapshots();
+  void spill_snapshots();
+
   // worker_time.cc: aligned tasks, records from the future, and idle windows
   void start_time_order(OwnedTask& owned);
   void restart_timeouts();

@@ -22,6 +22,8 @@ class Storage {
   virtual Result<void> scan_back(std::string_view from, std::string_view to, const Visit& visit) = 0;
   // Staged changes take effect atomically in write(). A null value deletes.
   virtual void stage(std::string_view key, NullableBytes value) = 0;
+  // Of the keys from `from` to before `end`.
+  virtual void stage_removal(std::string_view from, std::string_view end) = 0;
   virtual Result<void> write() = 0;
   // Allows the removal of keys with this prefix whose trailing slot is older than `time`.
   virtual void expire(std::string_view prefix, std::int64_t time) = 0;

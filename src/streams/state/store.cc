@@ -3,6 +3,8 @@
 
 #include <utility>
 
+#include "streams/state/snapshots.h"
+
 namespace highwater::streams {
 namespace {
 
@@ -121,7 +123,9 @@ Cell& Store::overwrite(Row& row, Slot slot, NullableBytes value, std::int64_t ti
   if (cell == row.cells.end() || cell->slot != slot) {
     cell = &insert(row, cell, slot);
     cell->may_be_logged = cell->may_be_saved = may_be_uncached(row.key(), slot.time);
+    if (has_snapshots_ && read_saved(row.key(), slot)) fill_from_saved(*cell);
   }
+  if (has_snapshots_) remember(row, *cell);
   release(*cell);
   cell->bytes = value.value_or("");
   cell->exists = cell->has_bytes = value.has_value();
@@ -169,6 +173,7 @@ Cell& Store::modify(std::string_view key, Slot slot) {
     cell = &insert(row, cell, slot);
     if (read_saved(key, slot)) fill_from_saved(*cell);
   }
+  if (has_snapshots_) remember(row, *cell);
   cell->is_modified = true;
   if (tracks_pending_) mark_pending(row, *cell);
   mark_changed(row, *cell);

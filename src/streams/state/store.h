@@ -30,6 +30,9 @@
 
 namespace highwater::streams {
 
+class Snapshots;
+struct NeededStops;
+
 // Makes a key's position begin with bytes that sort like its value.
 struct KeyOrder {
   std::string name;  // must change whenever `append` gives other bytes. Saved entries are then converted
@@ -70,6 +73,7 @@ struct Cursor {
   std::size_t page_entries = 128;
   bool descends = false;
   std::optional<std::string> key = {};  // if set, its position replaces `from` and `to`
+  std::int64_t stop = 0;                // if set, the entries are those of that Store::mark_cut()
 
   // For a reader that starts with small pages because it may stop early.
   void grow_pages() { page_entries = std::min<std::size_t>(4 * page_entries, 128); }
@@ -106,12 +110,21 @@ class Store {
 
   // The unexpired slots of a key between two times, in order. The visitor must not use this store.
   void scan_slots(std::string_view key, std::int64_t from, std::int64_t to, const SlotVisitor& visit);
-  // Copies the next unexpired entries. A page may be empty before the cursor is done.
+  // Copies the next unexpired entries. A page may be empty before the cursor is done. It must have the cursor's stop.
   std::vector<StoredEntry> next_page(Cursor& cursor);
-  // The entries are now those of this cut.
-  void mark_cut(std::int64_t /*number*/) {}
   // Reads all entries.
   std::uint64_t count_entries();
+
+  // The entries are now those of this cut, and can be read as they are until that snapshot is dropped. It replaces the
+  // snapshots from this number on. restore() drops all.
+  void mark_cut(std::int64_t number);
+  bool has_snapshot(std::int64_t stop) const;
+  // When to call trim_snapshots(); max_time if never.
+  std::int64_t snapshots_due() const;
+  void trim_snapshots(const NeededStops& needed, std::int64_t now_ms);
+  // Frees their memory. The storage must be flushed afterwards.
+  void spill_snapshots();
+  std::size_t snapshot_bytes() const;
 
   // The owning operator's event time, which survives restarts.
   std::int64_t stream_time() const { return stream_time_; }
@@ -145,7 +158,9 @@ class Store {
   void save();
   // After save(): drops the older or less recently used half of the cache.
   void evict();
-  std::size_t cached_bytes() const { return cached_bytes_ + (evicted_keys_ ? evicted_keys_->bytes() : 0); }
+  std::size_t cached_bytes() const {
+    return cached_bytes_ + (evicted_keys_ ? evicted_keys_->bytes() : 0) + snapshot_bytes();
+  }
 
  private:
   using Row = CachedRow;
@@ -170,6 +185,12 @@ class Store {
   void drop_cells(const Predicate& should_drop);
   std::vector<Row*> unsaved_rows();
   void encode(const Cell& cell, std::string& out);
+  void remember(const Row& row, Cell& cell);
+  void follow_snapshots();
+  void drop_snapshots();
+  // These two include expired entries.
+  std::vector<StoredEntry> present_page(Cursor& cursor);
+  std::vector<StoredEntry> page_at_stop(Cursor& cursor);
   std::vector<StoredEntry> saved_page(const Cursor& cursor);
   std::vector<std::pair<Row*, Cell*>> cached_page(const Cursor& cursor);
   // Both are valid until the next call.
@@ -191,8 +212,9 @@ class Store {
     if (!definition_.retention) return min_time + 1;
     return (watermark_ != nullptr ? std::min(newest_, stream_time_) : newest_) - *definition_.retention + 1;
   }
+  std::int64_t kept_horizon() const { return std::min(horizon(), snapshot_horizon_); }
   // An entry is removed one millisecond after scans have ceased to see it.
-  bool is_expired(const Cell& cell) const { return cell.slot.time < horizon() - 1; }
+  bool is_expired(const Cell& cell) const { return cell.slot.time < kept_horizon() - 1; }
   bool may_be_uncached(std::int64_t time) const { return newest_uncached_ && time <= *newest_uncached_; }
   bool may_be_uncached(std::string_view key, std::int64_t time) const {
     return may_be_uncached(time) && (!evicted_keys_ || evicted_keys_->may_contain(key));
@@ -230,7 +252,11 @@ class Store {
   std::optional<std::string> inputs_;
   std::uint64_t uses_ = 0;
   std::size_t cached_bytes_ = 0;
-  std::string position_buffer_;  // the last one that was computed
+  std::unique_ptr<Snapshots> snapshots_;  // from the first mark on
+  bool has_snapshots_ = false;
+  std::uint16_t mark_ = 0;                    // counts the marks, and leaves out 0
+  std::int64_t snapshot_horizon_ = max_time;  // of the oldest one
+  std::string position_buffer_;               // the last one that was computed
   std::string key_buffer_;
   std::string value_buffer_;
 };

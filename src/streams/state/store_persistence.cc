@@ -4,6 +4,7 @@
 #include <array>
 #include <utility>
 
+#include "streams/state/snapshots.h"
 #include "streams/state/store.h"
 
 namespace highwater::streams {
@@ -171,6 +172,7 @@ void Store::restore(NullableBytes key, NullableBytes value, std::string_view inp
   const std::size_t overhead = 1 + (definition_.has_slots ? slot_bytes : 0);
   if (!key || key->size() < overhead || key->front() != entry_tag || (value && value->size() < 8))
     return fail({.text = "its changelog has a record of another program or version; use a new application.id"});
+  drop_snapshots();
   const Slot slot = definition_.has_slots ? trailing_slot(*key) : Slot{};
   Cell& cell = overwrite(row_for(key->substr(1, key->size() - overhead)), slot,
                          value ? NullableBytes(value->substr(8)) : std::nullopt, value ? int64_at(*value, 0) : 0);
@@ -210,6 +212,8 @@ void Store::save() {
   if (unsaved.empty() && (offset_ == saved_offset_ ||
                           (saved_offset_ == 0 && rows_.size() == 0 && newest_ < 0 && offset_ < short_changelog)))
     return;
+  if (const Result<void> staged = snapshots_ ? snapshots_->stage_cleanup() : Result<void>(); !staged)
+    return fail(staged.error());
   visit_rows(unsaved, [this](Row& row) {
     for (Cell& cell : row.cells) {
       if (!cell.is_unsaved) continue;
@@ -229,7 +233,7 @@ void Store::save() {
   storage_->stage(prefix_ + std::string(inputs_key), value_buffer_);
   if (const Result<void> written = storage_->write(); !written) return fail(written.error());
   saved_offset_ = offset_;
-  if (definition_.retention) storage_->expire(entry_prefix_, horizon() - 1);
+  if (definition_.retention) storage_->expire(entry_prefix_, kept_horizon() - 1);
 }
 
 }  // namespace highwater::streams

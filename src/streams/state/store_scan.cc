@@ -44,7 +44,7 @@ void Store::scan_slots(std::string_view key, std::int64_t from, std::int64_t to,
 // The entries have positions in place of their keys.
 std::vector<StoredEntry> Store::saved_page(const Cursor& cursor) {
   std::vector<StoredEntry> page;
-  if (!may_be_uncached(horizon())) return page;
+  if (!may_be_uncached(kept_horizon())) return page;
   const Storage::Visit add = [&](std::string_view key, std::string_view value) {
     key.remove_prefix(entry_prefix_.size());
     page.push_back({unescape(key.substr(0, key.size() - slot_bytes)), trailing_slot(key), int64_at(value, 0),
@@ -87,9 +87,7 @@ std::vector<std::pair<Store::Row*, Cell*>> Store::cached_page(const Cursor& curs
   return page;
 }
 
-std::vector<StoredEntry> Store::next_page(Cursor& cursor) {
-  if (cursor.key) cursor.to = cursor.from = position_of(*cursor.key);
-  cursor.key.reset();
+std::vector<StoredEntry> Store::present_page(Cursor& cursor) {
   const std::vector<std::pair<Row*, Cell*>> cached = cached_page(cursor);
   const bool is_cached = cursor.from == cursor.to && !definition_.has_slots && !cached.empty();
   std::vector<StoredEntry> saved = is_cached ? std::vector<StoredEntry>() : saved_page(cursor);
@@ -123,7 +121,6 @@ std::vector<StoredEntry> Store::next_page(Cursor& cursor) {
     cursor.from = last.first;
     cursor.from_slot = {last.second.time, last.second.detail + 1};
   }
-  std::erase_if(page, [this](const StoredEntry& entry) { return entry.slot.time < horizon(); });
   return page;
 }
 

@@ -33,6 +33,9 @@ class MemoryStorage final : public Storage {
     entries_[std::string(key)] = value.value_or("");
     if (!value) entries_.erase(std::string(key));
   }
+  void stage_removal(std::string_view from, std::string_view end) override {
+    entries_.erase(entries_.lower_bound(from), entries_.lower_bound(end));
+  }
   Result<void> write() override { return {}; }
   void expire(std::string_view prefix, std::int64_t time) override {
     std::erase_if(entries_, [&](const auto& entry) {
