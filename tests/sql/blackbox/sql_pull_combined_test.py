@@ -1,7 +1,10 @@
 """Pull queries that group, join, sort and page: their answers, missing partitions, and rights."""
 
+import itertools
+import json
 import random
 import sqlite3
+import time
 import unittest
 
 from tests.harness.wire.keyed_records import murmur2
@@ -86,6 +89,50 @@ class Combined(CombinedTest):
             refused = self.sql.post("/query", {"ksql": text})
             self.assertEqual(refused.status, 503, refused)
             self.assertIn("HALVES is not available", refused.text)
+
+    def test_a_slow_scan_keeps_its_cut_on_both_servers_while_all_rows_change(self):
+        settings = {"ksql.streams.cache.max.bytes.buffering": 1 << 20}
+        servers, versions = [self.start(settings), self.start(settings)], itertools.count(1)
+        self.share("wide", servers)
+
+        def write(version):
+            """Deletes some rows, and brings back those that the previous version has deleted."""
+            for partition in range(2):
+                self.write("wide", partition, *[(key, None if (n + version) % 5 == 0 else {"v": version, "w": n}, 0) for n in range(10_000)
+                                                if murmur2((key := f"k{n}").encode()) % 2 == partition])
+            self.assert_rows(f"SELECT COUNT(*) FROM wide WHERE v = {version};", [[8000]])
+
+        write(0)
+        # The padding fills the socket's buffers within the first partition.
+        with self.sql.open("POST", "/query-stream", {"sql": "SELECT w, v, LPAD(k, 5000, '.') FROM wide;"}) as scan:
+            scan.readline()
+            unleased_stop_is_gone = time.monotonic() + 3
+            eventually("later states", lambda: write(next(versions)) or time.monotonic() > unleased_stop_is_gone)
+            rows = [json.loads(line) for line in scan]
+        self.assertIsInstance(rows[-1], list, rows[-1])
+        self.assertEqual(sorted(row[:2] for row in rows), [[n, 0] for n in range(10_000) if n % 5])
+
+    def test_a_paused_view_is_joined_at_its_own_cut_and_is_read_after_a_restart(self):
+        server = self.start()
+        self.ksql(table("origin", 1))
+        paused, _ = (self.create(f"CREATE MATERIALIZED VIEW {name} AS SELECT k, v FROM origin;") for name in ("halted", "going"))
+        join = "SELECT h.v, g.v FROM halted h JOIN going g ON h.k = g.k;"
+        self.fill("origin", [("a", 1, 0)], 1)
+        self.assert_rows(join, [[1, 1]])
+        self.ksql(f"PAUSE {paused};")
+        eventually("the pause", lambda: self.explain(paused)["phase"] == "PAUSED")
+        self.fill("origin", [("a", 2, 0)], 1)
+        self.assert_rows("SELECT v FROM going;", [[2]])
+        self.assertEqual(self.rows(join), [[1, 1]])
+        self.assertEqual(server.stop(), 0)
+        server.start().wait_ready()
+        self.assert_rows("SELECT v FROM going;", [[2]])
+        self.assert_rows("SELECT v FROM halted;", [[1]])
+        refused = self.sql.post("/query", {"ksql": join})
+        self.assertEqual(refused.status, 503, refused)
+        self.assertIn(f"no moment in common now. Query {paused} is paused.", refused.text)
+        self.ksql(f"RESUME {paused};")
+        self.assert_rows(join, [[2, 2]])
 
     def test_a_stream_is_paged_but_not_combined(self):
         self.start()
