@@ -32,6 +32,11 @@ struct CaptureProgress {
   std::optional<std::int64_t> current_ms;  // the last monotonic_ms() at which the database had no further change
   std::vector<std::string> unread_tables;  // whose rows must be sent again
   TableNames tables = {};                  // whose changes it follows; null if that is unknown
+  // Set if they are the events of whole transactions, and no earlier task has sent later ones: where in the database's
+  // log they end. That need not hold for the unread tables.
+  std::optional<std::string> boundary = {};
+  std::int64_t answered = 0;                               // they have all commits from before this request
+  cdc::ReplicaState replica = cdc::ReplicaState::current;  // if that delays current_ms
 };
 
 class CaptureTask : public SourceTask {
@@ -40,11 +45,15 @@ class CaptureTask : public SourceTask {
   // those of the last batch if they are not committed yet. `problem` is a sentence without a full stop.
   virtual void on_unsent(const std::string& table, const std::string& problem, std::span<SourceOffset> offsets) = 0;
 
+  // False if it only takes a snapshot, which a gap covers.
+  virtual bool states_boundaries() const = 0;
+  // A reader waits for the database's present state. The numbers rise.
+  virtual void on_request(std::int64_t number) = 0;
+
   // These must not ask the database. While that is quiet, the task gets an answer from it every few seconds.
   virtual CaptureProgress progress() const = 0;
   virtual std::vector<cdc::Gap> gaps() const = 0;  // that affect readers of its topics
   virtual std::string topic_of(const std::string& table) const = 0;
-  virtual cdc::Collations collations() const { return {}; }
 };
 
 }  // namespace highwater::connect

@@ -3,6 +3,7 @@
 #include <fmt/core.h>
 
 #include <algorithm>
+#include <ranges>
 #include <utility>
 
 #include "serde/datetime/calendar.h"
@@ -47,6 +48,9 @@ bool is_captured_into(const cdc::CaptureOutputs& outputs, const std::string& top
 
 std::string CaptureTrouble::predicate(std::string_view table) const {
   std::string text(capture_state_text(state));
+  if (replica == cdc::ReplicaState::behind)
+    text = "reads a replica that lags behind its own source, and has been behind";
+  if (replica == cdc::ReplicaState::stopped) text = "reads a replica that has stopped replicating, and has been behind";
   if (cause == Cause::silent) text = "has lost its worker, which has been silent";
   if (cause == Cause::uncaptured) text = fmt::format("has not captured {}", table);
   text += fmt::format(" since {}Z", datetime::format_iso_timestamp(since_ms).substr(0, 19));
@@ -63,7 +67,9 @@ bool CaptureReports::add(std::string_view key, std::optional<std::string_view> v
   const std::string id(key.substr(key.find(':') + 1));
   const auto known = connectors_.find(id);
   const bool is_known = known != connectors_.end();
-  if (!value && is_known) bytes_ -= known->second.status_bytes + known->second.outputs_bytes + known->second.gaps_bytes;
+  if (!value && is_known)
+    bytes_ -= known->second.status_bytes + known->second.outputs_bytes + known->second.gaps_bytes +
+              known->second.statement_bytes;
   if (!value) return connectors_.erase(id) > 0;
   auto counted = is_state ? &Connector::status_bytes : &Connector::outputs_bytes;
   if (is_gaps) counted = &Connector::gaps_bytes;
@@ -71,6 +77,7 @@ bool CaptureReports::add(std::string_view key, std::optional<std::string_view> v
   const std::size_t total = bytes_ + size - (is_known ? known->second.*counted : 0);
   if (total > max_bytes || (connectors_.size() >= max_connectors && !is_known)) return false;
   Connector& connector = connectors_[id];
+  connector.id = id;
   // An unreadable record replaces nothing, but its key is kept.
   const auto count = [&] {
     connector.*counted = size;
@@ -94,6 +101,29 @@ bool CaptureReports::add(std::string_view key, std::optional<std::string_view> v
   connector.timestamp_ms = std::clamp<std::int64_t>(timestamp_ms, 0, 253'402'300'799'999);
   connector.heard = heard;
   return std::exchange(connector.status, status) != status || has_other_gaps;
+}
+
+bool CaptureReports::add_statement(const std::string& id, std::optional<cdc::CaptureStatement> statement,
+                                   std::size_t bytes, std::int64_t written_ms) {
+  const auto known = connectors_.find(id);
+  const bool is_known = known != connectors_.end();
+  const std::size_t total = bytes_ + bytes - (is_known ? known->second.statement_bytes : 0);
+  if (total > max_bytes || (!is_known && (!statement || connectors_.size() >= max_connectors))) return false;
+  Connector& connector = connectors_[id];
+  connector.id = id;
+  connector.statement_bytes = bytes;
+  bytes_ = total;
+  if (!statement) return std::exchange(connector.stated, std::nullopt).has_value();
+  const bool is_first = !connector.stated;
+  KeptStatement& kept = connector.stated ? *connector.stated : connector.stated.emplace();
+  const bool is_news =
+      is_first || kept.statement.held != statement->held ||
+      !std::ranges::equal(std::views::keys(kept.statement.topics), std::views::keys(statement->topics));
+  if (statement->age_ms) kept.as_of_ms = written_ms - *statement->age_ms;
+  if (is_first || statement->held.empty()) kept.held_as_of_ms = kept.as_of_ms;
+  kept.answered = std::max(kept.answered, statement->answered);
+  kept.statement = std::move(*statement);
+  return is_news;
 }
 
 // It is never news, since the connector's outputs precede it.
@@ -176,12 +206,56 @@ std::optional<CaptureTrouble> CaptureReports::trouble_of(const std::string& topi
     if (!writer->is_attended(now) && !writer->is_deleted())
       return CaptureTrouble{status.connector, Cause::silent, status.state, writer->timestamp_ms};
     if (status.state != CaptureState::current)
-      return CaptureTrouble{status.connector, Cause::state, status.state, status.since_ms};
+      return CaptureTrouble{status.connector, Cause::state, status.state, status.since_ms, false, status.replica};
     if (writer == leaver)
       return CaptureTrouble{status.connector, Cause::uncaptured, status.state, writer->left_ms(topic),
                             writers_.contains(topic)};
   }
   return std::nullopt;
+}
+
+// A connector that is not current may be about to state a table that was added to it.
+bool CaptureReports::Connector::omits(const std::string& topic) const {
+  if (!stated || stated->statement.topics.contains(topic) || stated->statement.held.contains(topic)) return false;
+  return (status && status->state == CaptureState::current) || (outputs.captured && !is_captured_into(outputs, topic));
+}
+
+std::vector<std::string> CaptureReports::staters_of(const std::string& topic, Instant now) const {
+  if (has_plain_writer(topic, now)) return {};
+  const auto [writers, leaver] = speakers_for(topic, now);
+  std::vector<std::string> ids;
+  for (const Connector* writer : writers)
+    if (writer != leaver && !writer->is_deleted() && !writer->omits(topic)) ids.push_back(writer->id);
+  return ids;
+}
+
+bool CaptureReports::has_plain_writer(const std::string& topic, Instant now) const {
+  return std::ranges::any_of(speakers_for(topic, now).writers, [](const Connector* it) {
+    return !it->is_deleted() && it->status && !it->status->states_ends;
+  });
+}
+
+bool CaptureReports::gets_statements(const std::string& id, Instant now) const {
+  const auto found = connectors_.find(id);
+  return found != connectors_.end() && found->second.stated && found->second.is_attended(now);
+}
+
+const KeptStatement* CaptureReports::statement_of(const std::string& id) const {
+  const auto found = connectors_.find(id);
+  if (found == connectors_.end()) return nullptr;
+  const std::optional<KeptStatement>& stated = found->second.stated;
+  return stated ? &*stated : nullptr;
+}
+
+std::map<std::string, cdc::CaptureStatement> CaptureReports::valid_statements(Instant now) const {
+  std::map<std::string, cdc::CaptureStatement> statements;
+  for (const auto& [id, connector] : connectors_) {
+    if (!connector.stated) continue;
+    cdc::CaptureStatement& statement = statements[id] = connector.stated->statement;
+    std::erase_if(statement.topics,
+                  [&](const auto& entry) { return std::ranges::count(staters_of(entry.first, now), id) == 0; });
+  }
+  return statements;
 }
 
 std::vector<ConnectorGap> CaptureReports::gaps_of(const std::string& topic, Instant now) const {

@@ -1,5 +1,5 @@
-// Decides from the records of one status topic why the events in a topic may lag behind their database, and which
-// gaps they have. Pure.
+// Decides from the records of one status topic why the events in a topic may lag behind their database, which gaps
+// they have, and who states where their transactions end. Pure.
 #pragma once
 
 #include <cstdint>
@@ -23,6 +23,7 @@ struct CaptureTrouble {
   cdc::CaptureState state = cdc::CaptureState::current;
   std::int64_t since_ms = 0;
   bool was_table = false;  // for `uncaptured`: the topic is known to have had a table
+  cdc::ReplicaState replica = cdc::ReplicaState::current;
 
   // Whether the connector has left the topic or no worker reports on it, so that another writer may have taken over.
   bool is_unattended() const {
@@ -39,6 +40,14 @@ struct ConnectorGap {
   bool operator==(const ConnectorGap&) const = default;
 };
 
+// The latest statement of a connector. Times are this server's wall clock, and 0 if they are unknown.
+struct KeptStatement {
+  cdc::CaptureStatement statement;
+  std::int64_t as_of_ms = 0;
+  std::int64_t held_as_of_ms = 0;  // of the topics that are held
+  std::int64_t answered = -1;      // the highest so far
+};
+
 class CaptureReports {
  public:
   static constexpr Duration silence_limit = Duration::from_ms(5 * cdc::status_interval_ms);
@@ -49,15 +58,30 @@ class CaptureReports {
   // whether it says something new.
   bool add(std::string_view key, std::optional<std::string_view> value, std::int64_t timestamp_ms, Instant heard);
 
+  // Nothing stands for a tombstone. Returns whether it has other topics than the one before.
+  bool add_statement(const std::string& id, std::optional<cdc::CaptureStatement> statement, std::size_t bytes,
+                     std::int64_t written_ms);
+
   bool covers(const std::string& topic) const { return !writers_of(topic).empty(); }
   std::optional<CaptureTrouble> trouble_of(const std::string& topic, Instant now) const;
   // Of the connectors that speak for the topic, and those that a deleted connector has left in it.
   std::vector<ConnectorGap> gaps_of(const std::string& topic, Instant now) const;
   // Whether a worker still reports on one of the topic's connectors.
   bool is_attended(const std::string& topic, Instant now) const;
+  // The ids of the connectors that state the topic's ends, or will once they run. Empty if a writer does not.
+  std::vector<std::string> staters_of(const std::string& topic, Instant now) const;
+  // Whether a connector of the topic reports, but is unable to state its ends.
+  bool has_plain_writer(const std::string& topic, Instant now) const;
+  // Whether a worker still reports on the connector, and writes its statements here.
+  bool gets_statements(const std::string& id, Instant now) const;
+  const KeptStatement* statement_of(const std::string& id) const;
+  // Each with those of its topics for which its connector still speaks.
+  std::map<std::string, cdc::CaptureStatement> valid_statements(Instant now) const;
 
  private:
   struct Connector {
+    std::string id;
+    std::optional<KeptStatement> stated;
     std::optional<cdc::CaptureStatus> status;
     cdc::CaptureOutputs outputs;
     std::vector<cdc::Gap> gaps;
@@ -66,8 +90,10 @@ class CaptureReports {
     std::size_t status_bytes = 0;
     std::size_t outputs_bytes = 0;
     std::size_t gaps_bytes = 0;
+    std::size_t statement_bytes = 0;
 
     std::int64_t left_ms(const std::string& topic) const;
+    bool omits(const std::string& topic) const;
     bool is_deleted() const { return status && status->state == cdc::CaptureState::deleted; }
     bool is_attended(Instant now) const { return !is_deleted() && now - heard < silence_limit; }
   };

@@ -34,6 +34,30 @@ TEST_CASE_FIXTURE(ReportingWorkers, "a connector speaks for its prefix and its t
   CHECK(trouble("routed", 110) == "a has lost its worker, which has been silent since 1970-01-01T00:01:40Z");
 }
 
+TEST_CASE_FIXTURE(ReportingWorkers, "a topic is stated while its connector starts or is stopped, and not without one") {
+  using enum cdc::CaptureState;
+  const auto is_stated = [&](const std::string& topic) { return !reports.staters_of(topic, at(5)).empty(); };
+  CHECK_FALSE(is_stated("p.one"));
+  report({.connector = "a", .state = behind, .states_ends = true}, {"p"}, 5);
+  CHECK(is_stated("p.one"));
+  const cdc::CaptureOutputs all{.prefix = "p", .captured = std::set<std::string>{"p.*"}};
+  report({.connector = "a", .state = snapshot, .states_ends = true}, all, 5);
+  CHECK(is_stated("p.one"));
+  const cdc::CaptureStatement statement{{{"p.one", {"id", {3, 0}}}}, {"p.held"}, "0/1", 20, 9};
+  reports.add_statement("g/a", cdc::CaptureStatement::parse(statement.to_text()), 100, 5000);
+  CHECK(reports.statement_of("g/a")->statement.to_text() == statement.to_text());
+  CHECK(reports.statement_of("g/a")->as_of_ms == 4980);
+  report({.connector = "a", .state = stopped, .states_ends = true}, all, 5);
+  CHECK(is_stated("p.one"));
+  CHECK(is_stated("p.held"));
+  CHECK_FALSE(is_stated("p.foreign"));
+  report({"a"}, all, 5);
+  CHECK_FALSE(is_stated("p.one"));
+  report({.connector = "a", .state = deleted, .states_ends = true}, all, 5);
+  CHECK_FALSE(is_stated("p.one"));
+  CHECK(reports.valid_statements(at(5)).at("g/a").topics.empty());
+}
+
 TEST_CASE_FIXTURE(ReportingWorkers, "a re-read and a gap concern only their tables") {
   list("a", {{.table = "p.one", .cause = cdc::unsent_rows_cause, .since_ms = 1000}, {"p.two"}});
   report({"a"}, {"p"}, 5);

@@ -3,8 +3,10 @@
 #include <fmt/core.h>
 
 #include <algorithm>
+#include <future>
 #include <utility>
 
+#include "common/foundation/base/whole_number.h"
 #include "common/io/linux/clock.h"
 #include "common/io/linux/wait.h"
 
@@ -21,11 +23,42 @@ constexpr Milliseconds watch_wait_step{20};
 constexpr Milliseconds first_report_limit{4000};  // until a worker has found a new status topic
 constexpr std::int64_t last_events_ms = 15'000;   // for so long after its last report, a connector may still write
 
+constexpr Milliseconds undecided_interval{100};
+constexpr Milliseconds repeated_request_interval{250};
+constexpr std::size_t max_unparsed_statements = 64;
+// A server reads the topic at its start, and the open segment is not compacted.
+constexpr std::int64_t status_segment_bytes = 4 << 20;
+
 kafka::NewTopic status_topic_named(const std::string& name, const ServerSettings& settings) {
-  kafka::NewTopic topic{
-      .name = name, .partitions = 1, .settings = {{"cleanup.policy", "compact"}, {"segment.ms", "3600000"}}};
+  kafka::NewTopic topic{.name = name,
+                        .partitions = 1,
+                        .settings = {{"cleanup.policy", "compact"},
+                                     {"segment.ms", "3600000"},
+                                     {"segment.bytes", std::to_string(status_segment_bytes)}}};
   if (settings.command_replicas > 0) topic.replicas = static_cast<std::int16_t>(settings.command_replicas);
   return topic;
+}
+
+// For a topic that a person or an earlier release has created.
+void limit_status_segments(kafka::Admin& admin, const std::string& name) {
+  auto settings = admin.describe_settings(kafka::Owner::topic, name, {{"segment.bytes"}});
+  if (!settings) return;
+  if (whole_number<std::int64_t>((*settings)["segment.bytes"].value.value_or("")) > status_segment_bytes)
+    static_cast<void>(
+        admin.change_settings(kafka::Owner::topic, name, {{"segment.bytes", std::to_string(status_segment_bytes)}}));
+}
+
+streams::Ends stated_ends(const cdc::CaptureStatement& statement) {
+  streams::Ends ends;
+  for (const auto& [topic, of_topic] : statement.topics) ends[topic] = {of_topic.topic_id, of_topic.offsets};
+  return ends;
+}
+
+std::unexpected<kafka::Error> absent_statement(std::string text) {
+  kafka::Error error;
+  error.kind = kafka::Error::Kind::timed_out;
+  error.text = std::move(text);
+  return std::unexpected(std::move(error));
 }
 
 bool is_refusal(const kafka::Error& error) { return cluster_error("", error).error().kind == ErrorKind::denied; }
@@ -48,10 +81,12 @@ bool is_captured(const Source& source) {
 }
 
 CaptureWatch::CaptureWatch(const ServerSettings& settings, const CommandLog& commands, PersistentQueries& queries,
-                           ClientsPtr clients, OnRecovered on_recovered)
+                           streams::CutLog& cuts, ClientsPtr clients, HasLogins has_logins, OnRecovered on_recovered)
     : settings_(settings),
       commands_(commands),
+      cuts_(cuts),
       clients_(std::move(clients)),
+      has_logins_(has_logins),
       on_recovered_(std::move(on_recovered)),
       task_(settings.runtime.create_task([this] { return step(); })) {
   queries.on_reconciled(task_.waker());
@@ -109,6 +144,142 @@ std::vector<ConnectorGap> CaptureWatch::gaps_of(const std::string& topic) const 
   return gaps;
 }
 
+// The status topic of a scope may have only a part of the connector's tables.
+bool CaptureWatch::is_overruled(const std::string& name, const std::string& id) const {
+  const auto global = reports_.find(std::string(cdc::capture_status_topic));
+  return name != cdc::capture_status_topic && global != reports_.end() &&
+         global->second.reports.gets_statements(id, io::read_monotonic());
+}
+
+std::vector<CaptureWatch::Stater> CaptureWatch::staters_of(const std::string& topic) const {
+  const CaptureReports* reports = reports_on(topic);
+  if (reports == nullptr) return {};
+  const Instant now = io::read_monotonic();
+  if (continued_.contains(topic) && reports->trouble_of(topic, now) && !present_trouble(topic)) return {};
+  const std::string scoped = cdc::scoped_status_topic(topic);
+  const bool is_scoped = reports_.contains(scoped) && &reports_.at(scoped).reports == reports;
+  std::vector<Stater> staters;
+  for (const std::string& id : reports->staters_of(topic, now))
+    staters.emplace_back(is_scoped && !is_overruled(scoped, id) ? scoped : std::string(cdc::capture_status_topic), id);
+  return staters;
+}
+
+const KeptStatement* CaptureWatch::statement_of(const Stater& stater) const {
+  const auto found = reports_.find(stater.first);
+  return found == reports_.end() ? nullptr : found->second.reports.statement_of(stater.second);
+}
+
+std::optional<CaptureAge> CaptureWatch::as_of(const std::string& topic) const {
+  const MutexLock lock(mutex_);
+  const std::vector<Stater> staters = staters_of(topic);
+  if (staters.empty()) return std::nullopt;
+  const std::optional<CaptureTrouble> trouble = present_trouble(topic);
+  CaptureAge age{io::read_wall().ms, trouble ? "it " + trouble->predicate("the table") : ""};
+  for (const Stater& stater : staters) {
+    const KeptStatement* kept = statement_of(stater);
+    const bool is_held = kept != nullptr && kept->statement.held.contains(topic);
+    if (is_held && !trouble) age.cause = "it is sending the table's rows again";
+    if (kept != nullptr && kept->as_of_ms != 0) {
+      age.as_of_ms = std::min(age.as_of_ms, is_held && kept->held_as_of_ms != 0 ? kept->held_as_of_ms : kept->as_of_ms);
+    } else if (trouble) {
+      age.as_of_ms = std::min(age.as_of_ms, trouble->since_ms);
+    }
+  }
+  return age;
+}
+
+// -- The present state of a database --
+
+std::string CaptureWatch::describe_silence(const std::string& topic) const {
+  if (const std::optional<CaptureTrouble> trouble = present_trouble(topic))
+    return fmt::format("Connector {} {}", trouble->connector, trouble->predicate("the table"));
+  for (const Stater& stater : staters_of(topic)) {
+    const KeptStatement* kept = statement_of(stater);
+    if (kept != nullptr && kept->statement.held.contains(topic))
+      return fmt::format("The connector of topic '{}' is sending the table's rows again", topic);
+    return fmt::format(
+        "The connector of topic '{}' has not reached its database's present position. Its worker must be allowed to "
+        "read the topic '{}'",
+        topic, stater.first);
+  }
+  return "The state of the connectors is not known yet";
+}
+
+// Returns one topic for each. The stater is empty for a topic of which nothing is known yet.
+std::map<CaptureWatch::Stater, std::string> CaptureWatch::find_unanswered(const std::set<std::string>& topics,
+                                                                          const Requests& requests) const {
+  std::map<Stater, std::string> unanswered;
+  for (const std::string& topic : topics) {
+    if (unstated_.contains(topic)) continue;
+    const std::vector<Stater> staters = stated_.contains(topic) ? staters_of(topic) : std::vector<Stater>();
+    if (staters.empty()) unanswered.try_emplace({}, topic);
+    for (const Stater& stater : staters) {
+      const KeptStatement* kept = statement_of(stater);
+      const auto asked = requests.find(stater);
+      if (kept != nullptr && asked != requests.end() && kept->answered >= asked->second &&
+          kept->statement.topics.contains(topic))
+        continue;
+      unanswered.try_emplace(stater, topic);
+    }
+  }
+  return unanswered;
+}
+
+// Returns its offset.
+kafka::Result<std::int64_t> CaptureWatch::send_request(const Stater& stater,
+                                                       std::chrono::steady_clock::time_point deadline) {
+  const auto failed = [&](const std::string& reason) {
+    return absent_statement(fmt::format("Cannot ask the connector for its database's position through topic '{}': {}",
+                                        stater.first, reason));
+  };
+  const SqlResult<ProducerPtr> producer = clients_->producer_for(stater.first);
+  if (!producer) return failed(producer.error().text);
+  const auto outcome = std::make_shared<std::promise<kafka::Result<kafka::Delivered>>>();
+  auto future = outcome->get_future();
+  const std::string key = std::string(cdc::request_key_prefix) + stater.second;
+  const auto sent = (*producer)->send({.topic = stater.first, .key = key, .value = "", .partition = 0},
+                                      [outcome](const auto& result) { outcome->set_value(result); });
+  if (!sent) return failed(sent.error().text);
+  static_cast<void>((*producer)->flush(Milliseconds(0)));
+  if (future.wait_until(deadline) != std::future_status::ready) return failed("the brokers have not answered");
+  const kafka::Result<kafka::Delivered> delivered = future.get();
+  if (!delivered) return failed(delivered.error().text);
+  if (delivered->offset < 0) return failed("this server's producers have acks=0");
+  return delivered->offset;
+}
+
+// A worker that has just started misses the earlier requests. The answer to a later one serves as well.
+kafka::Result<void> CaptureWatch::await_present(const std::set<std::string>& topics,
+                                                std::chrono::steady_clock::time_point deadline) {
+  using Clock = std::chrono::steady_clock;
+  const kafka::BlockingScope blocking;
+  const Clock::time_point resumed = Clock::now() + watch_interval;  // the report of that may be on its way
+  Requests requests;
+  for (Clock::time_point request_due = {};;) {
+    MutexLock lock(mutex_);
+    const std::map<Stater, std::string> unanswered = find_unanswered(topics, requests);
+    if (unanswered.empty()) return {};
+    for (const auto& [stater, topic] : unanswered) {
+      const std::optional<CaptureTrouble> trouble = present_trouble(topic);
+      const bool is_halted = trouble && trouble->state >= cdc::CaptureState::paused;
+      if (Clock::now() >= (is_halted ? std::min(deadline, resumed) : deadline))
+        return absent_statement(describe_silence(topic));
+    }
+    if (Clock::now() < request_due) {
+      lock.wait_until(changed_, std::min(deadline, request_due));
+      continue;
+    }
+    lock.unlock();
+    for (const auto& [stater, topic] : unanswered) {
+      if (stater.first.empty()) continue;
+      const kafka::Result<std::int64_t> offset = send_request(stater, deadline);
+      if (!offset && !requests.contains(stater)) return std::unexpected(offset.error());
+      if (offset) requests.try_emplace(stater, *offset);
+    }
+    request_due = Clock::now() + repeated_request_interval;
+  }
+}
+
 // -- For statements --
 
 void CaptureWatch::await_pass(Instant deadline) {
@@ -128,34 +299,33 @@ std::string CaptureWatch::ensure_reports(const std::string& topic, Clients* user
     const MutexLock lock(mutex_);
     return reports_on(topic) != nullptr;
   };
-  // Nothing if the status topic cannot be read.
-  const auto await_reports = [&](const std::string& name) -> std::optional<bool> {
+  const auto await_reports = [&](const std::string& name) {
     await_pass(io::deadline_after(watch_request_limit));
-    std::optional<Instant> opened;
-    if (const MutexLock lock(mutex_); reports_.contains(name)) opened = reports_.at(name).opened;
-    if (!opened) return is_covered() ? std::optional(true) : std::nullopt;
-    return watch_until(*opened + Duration::from_ms(first_report_limit.count()), is_covered);
+    Instant deadline;
+    if (const MutexLock lock(mutex_); reports_.contains(name))
+      deadline = reports_.at(name).opened + Duration::from_ms(first_report_limit.count());
+    return watch_until(deadline, is_covered);
   };
-  if (is_covered()) return {};
   std::string name(cdc::capture_status_topic);
-  std::optional<bool> is_found = await_reports(name);
-  if (is_found != true && user != nullptr) {
+  if (!is_covered() && !await_reports(name) && user != nullptr) {
     name = cdc::scoped_status_topic(topic);
     kafka::Admin admin = user->admin().with({.timeout = watch_request_limit});
     if (admin.create_topic(status_topic_named(name, settings_)))
       watch_until(io::deadline_after(watch_request_limit), [&] { return admin.describe_topic(name).has_value(); });
-    is_found = await_reports(name);
+    await_reports(name);
   }
-  if (is_found == true) return {};
-  if (!is_found)
+  const MutexLock lock(mutex_);
+  if (const CaptureReports* reports = reports_on(topic)) {
+    if (!reports->has_plain_writer(topic, io::read_monotonic())) return {};
     return fmt::format(
-        "Answers will not warn if the connector of topic '{}' stops, because the topic '{}' cannot be created or read. "
-        "Create it with cleanup.policy=compact, and let the SQL servers read it and the Connect workers write it.",
-        topic, name);
+        "The connector of topic '{}' does not state where its database's transactions end, so each record counts as a "
+        "transaction.",
+        topic);
+  }
   return fmt::format(
-      "No connector reports on topic '{0}', so until one does, answers will not warn if its events stop. Debezium and "
-      "workers of release 1.3.0 or earlier do not report; later ones must be allowed to write the topic '{1}'.",
-      topic, name);
+      "No connector reports on topic '{}' through '{}'{}, so each record counts as a transaction, and answers will not "
+      "warn if the records stop.",
+      topic, name, reports_.contains(name) ? "" : ", which this server cannot create or read");
 }
 
 // -- The task --
@@ -166,39 +336,114 @@ Milliseconds CaptureWatch::step() {
     const MutexLock lock(mutex_);
     return requested_passes_;
   }();
-  if (const LogStatePtr state = commands_.state(); std::exchange(sequence_, state->sequence) != state->sequence) {
-    topics_.clear();
-    std::set<std::string> names;
-    for (const auto& [name, source] : state->engine.catalog().sources) {
-      if (!is_captured(*source)) continue;
-      topics_.insert(source->topic);
-      names.insert({std::string(cdc::capture_status_topic), cdc::scoped_status_topic(source->topic)});
-    }
-    for (auto& [name, feed] : feeds_)
-      if (!names.contains(name)) close(name, feed);
-    std::erase_if(feeds_, [&](const auto& entry) { return !names.contains(entry.first); });
-    for (const std::string& name : names) feeds_.try_emplace(name);
-  }
+  if (const LogStatePtr state = commands_.state(); sequence_ != state->sequence) follow_catalog(*state);
   const bool is_asked = std::exchange(begun_passes_, pass) != pass;
+  // Most steps only pass on statements.
+  if (!is_asked && !has_news_ && !io::has_passed(pass_due_)) {
+    for (auto& [name, feed] : feeds_)
+      if (feed.consumer) read(name, feed);
+    if (!has_news_) return Milliseconds((pass_due_ - io::read_monotonic()).ms() + 1);
+  }
   note_troubles();
   for (auto& [name, feed] : feeds_) {
     if (is_asked || io::has_passed(feed.check_due)) check(name, feed);
     if (feed.consumer) read(name, feed);
+    if (feed.consumer) mark_if_blank(name, feed);
   }
   if (io::has_passed(writers_due_)) find_other_writers();
+  has_news_ = false;
+  const bool is_decided = decide_topics();
   note_troubles();
   const bool is_settled = std::ranges::all_of(feeds_, [](const auto& entry) { return entry.second.is_settled; });
   const MutexLock lock(mutex_);
   is_loaded_ = !feeds_.empty() && (is_loaded_ || is_settled);
   if (is_settled) finished_passes_ = pass;
   if (feeds_.empty()) return kafka::Task::until_woken;
-  return is_settled ? watch_interval : watch_wait_step;
+  const Milliseconds delay = !is_settled ? watch_wait_step : is_decided ? watch_interval : undecided_interval;
+  pass_due_ = io::deadline_after(delay);
+  return delay;
+}
+
+void CaptureWatch::follow_catalog(const LogState& state) {
+  const std::set<std::string> earlier = std::exchange(topics_, {});
+  std::set<std::string> names;
+  for (const auto& [name, source] : state.engine.catalog().sources) {
+    if (!is_captured(*source)) continue;
+    topics_.insert(source->topic);
+    names.insert({std::string(cdc::capture_status_topic), cdc::scoped_status_topic(source->topic)});
+    if (has_logins_ == HasLogins::yes && sequence_ >= 0 && !earlier.contains(source->topic))
+      new_topics_[source->topic] = io::deadline_after(first_report_limit + 2 * watch_interval);
+  }
+  for (auto& [name, feed] : feeds_)
+    if (!names.contains(name)) close(name, feed);
+  std::erase_if(feeds_, [&](const auto& entry) { return !names.contains(entry.first); });
+  for (const std::string& name : names) feeds_.try_emplace(name);
+  sequence_ = state.sequence;
+  has_news_ = true;
+}
+
+// A topic that no report covers keeps its state while a report may be on its way. Returns whether none is left.
+bool CaptureWatch::decide_topics() {
+  std::erase_if(new_topics_, [](const auto& entry) { return io::has_passed(entry.second); });
+  bool is_decided = true;
+  std::set<std::string> stated;
+  std::set<std::string> unstated;
+  for (const std::string& topic : topics_) {
+    const MutexLock lock(mutex_);
+    const bool is_covered = reports_on(topic) != nullptr;
+    bool is_open = false;
+    for (const std::string& name : {std::string(cdc::capture_status_topic), cdc::scoped_status_topic(topic)}) {
+      Feed& feed = feeds_.at(name);
+      const auto found = reports_.find(name);
+      const bool may_appear = !is_covered && name != cdc::capture_status_topic && found == reports_.end() &&
+                              feed.was_missing && new_topics_.contains(topic);
+      if (may_appear) feed.check_due = std::min(feed.check_due, io::deadline_after(watch_interval));
+      is_open = is_open || !feed.is_settled || may_appear ||
+                (!is_covered && found != reports_.end() && !io::has_passed(found->second.complete));
+    }
+    is_decided = is_decided && !is_open;
+    if (is_open ? stated_.contains(topic) : !staters_of(topic).empty()) {
+      stated.insert(topic);
+      owes_statements_ = owes_statements_ || !stated_.contains(topic);
+    } else if (!is_open || unstated_.contains(topic)) {
+      unstated.insert(topic);
+    }
+  }
+  cuts_.set_unstated(unstated);
+  if (std::exchange(owes_statements_, false)) pass_kept_statements();
+  const MutexLock lock(mutex_);
+  stated_ = std::move(stated);
+  unstated_ = std::move(unstated);
+  changed_.notify_all();
+  return is_decided;
+}
+
+void CaptureWatch::pass_kept_statements() {
+  std::vector<streams::Ends> statements;
+  {
+    const MutexLock lock(mutex_);
+    for (const auto& [name, of_feed] : reports_) {
+      if (!feeds_.at(name).is_settled) continue;
+      for (const auto& [id, statement] : of_feed.reports.valid_statements(io::read_monotonic()))
+        if (!is_overruled(name, id)) statements.push_back(stated_ends(statement));
+    }
+  }
+  for (const streams::Ends& ends : statements) cuts_.state(ends);
+}
+
+// The record tells a later server that the workers have had their time to find the topic.
+void CaptureWatch::mark_if_blank(const std::string& name, Feed& feed) {
+  if (const MutexLock lock(mutex_); !feed.is_blank || !io::has_passed(reports_.at(name).complete)) return;
+  feed.is_blank = false;
+  if (const SqlResult<ProducerPtr> producer = clients_->producer_for(name))
+    static_cast<void>((*producer)->send({.topic = name, .key = cdc::request_key_prefix, .value = "", .partition = 0}));
 }
 
 void CaptureWatch::check(const std::string& name, Feed& feed) {
   kafka::Admin admin = clients_->admin().with({.timeout = watch_request_limit});
   feed.check_due = io::deadline_after(feed.is_settled ? feed_check_interval : watch_interval);
   auto facts = admin.describe_topic(name);
+  feed.was_missing = feed.was_missing || (!facts && is_unknown_topic(facts.error()));
   if (!facts && is_unknown_topic(facts.error()) && name == cdc::capture_status_topic &&
       admin.create_topic(status_topic_named(name, settings_)))
     watch_until(io::deadline_after(watch_request_limit),
@@ -216,14 +461,18 @@ void CaptureWatch::check(const std::string& name, Feed& feed) {
                                            {"default.api.timeout.ms", std::to_string(watch_request_limit.count())}});
   if (!end || !consumer || !consumer->assign({partition})) return;
   consumer->on_ready(task_.waker());
-  feed = {std::move(*consumer), facts->id, *end, false, feed.check_due};
+  limit_status_segments(admin, name);
+  const bool is_new = feed.was_missing || *end == 0;
+  feed = {std::move(*consumer), facts->id, *end, false, feed.check_due, false, *end == 0};
   const MutexLock lock(mutex_);
-  reports_[name] = {{}, io::read_monotonic()};
+  reports_[name] = {{}, io::read_monotonic(), is_new ? io::deadline_after(first_report_limit) : Instant()};
 }
 
 void CaptureWatch::close(const std::string& name, Feed& feed) {
   feed.consumer.reset();
-  feed.is_settled = true;
+  feed.unparsed.clear();
+  has_news_ = true;
+  if (!std::exchange(feed.is_settled, true)) owes_statements_ = true;
   const MutexLock lock(mutex_);
   reports_.erase(name);
 }
@@ -237,19 +486,60 @@ void CaptureWatch::read(const std::string& name, Feed& feed) {
     }
     if (!records) return;
     has_more = !records->empty();
-    for (const kafka::Received& record : *records) {
-      const bool is_old = record.offset < feed.first_end;
-      const std::int64_t age_ms = std::clamp<std::int64_t>(
-          io::read_wall().ms - std::max<std::int64_t>(record.timestamp, 0), 0, CaptureReports::silence_limit.ms());
-      const Instant heard = io::read_monotonic() + Duration::from_ms(is_old ? -age_ms : 0);
-      const bool is_news = [&] {
-        const MutexLock lock(mutex_);
-        return reports_.at(name).reports.add(record.key.value_or(""), record.value, record.timestamp, heard);
-      }();
-      if (is_news && !is_old) note_troubles();
-    }
+    for (const kafka::Received& record : *records) on_record(name, feed, record);
   }
-  if (!feed.is_settled) feed.is_settled = feed.consumer->position({name, 0}).value_or(-1) >= feed.first_end;
+  if (feed.is_settled || feed.consumer->position({name, 0}).value_or(-1) < feed.first_end) return;
+  parse_statements(name, feed);
+  feed.is_settled = has_news_ = owes_statements_ = true;
+}
+
+void CaptureWatch::on_record(const std::string& name, Feed& feed, const kafka::Received& record) {
+  feed.is_blank = false;
+  const bool is_old = record.offset < feed.first_end;
+  const std::string_view key = record.key.value_or("");
+  if (key.starts_with(cdc::statement_key_prefix)) {
+    const std::string id(key.substr(cdc::statement_key_prefix.size()));
+    if (!is_old && !feed.is_settled) {
+      parse_statements(name, feed);
+      feed.is_settled = has_news_ = owes_statements_ = true;
+    }
+    if (!is_old) return on_statement(name, id, record.value, io::read_wall().ms);
+    if (feed.unparsed.size() == max_unparsed_statements) parse_statements(name, feed);
+    feed.unparsed[id] = {std::optional<std::string>(record.value), std::min(record.timestamp, io::read_wall().ms)};
+    return;
+  }
+  const std::int64_t age_ms = std::clamp<std::int64_t>(io::read_wall().ms - std::max<std::int64_t>(record.timestamp, 0),
+                                                       0, CaptureReports::silence_limit.ms());
+  const Instant heard = io::read_monotonic() + Duration::from_ms(is_old ? -age_ms : 0);
+  const bool is_news = [&] {
+    const MutexLock lock(mutex_);
+    return reports_.at(name).reports.add(key, record.value, record.timestamp, heard);
+  }();
+  has_news_ = has_news_ || is_news;
+  if (is_news && !is_old) note_troubles();
+}
+
+void CaptureWatch::parse_statements(const std::string& name, Feed& feed) {
+  for (const auto& [id, last] : std::exchange(feed.unparsed, {}))
+    on_statement(name, id, std::optional<std::string_view>(last.first), std::max<std::int64_t>(last.second, 0));
+}
+
+// The log of cuts has a statement before readers learn of it here.
+void CaptureWatch::on_statement(const std::string& name, const std::string& id, std::optional<std::string_view> value,
+                                std::int64_t written_ms) {
+  std::optional<cdc::CaptureStatement> statement = value ? cdc::CaptureStatement::parse(*value) : std::nullopt;
+  if (value && !statement) return;
+  if (statement) statement->keep_scope_of(name);
+  const bool counts = [&] {
+    const MutexLock lock(mutex_);
+    return !is_overruled(name, id);
+  }();
+  if (statement && counts && feeds_.at(name).is_settled && feeds_.at(std::string(cdc::capture_status_topic)).is_settled)
+    cuts_.state(stated_ends(*statement));
+  const MutexLock lock(mutex_);
+  const std::size_t bytes = id.size() + value.value_or("").size();
+  has_news_ = reports_.at(name).reports.add_statement(id, std::move(statement), bytes, written_ms) || has_news_;
+  changed_.notify_all();
 }
 
 void CaptureWatch::note_troubles() {

@@ -1,7 +1,9 @@
-// Follows what Connect's workers report about the connectors behind captured tables (serde/cdc/capture_status.h).
-// Thread-safe.
+// Follows what Connect's workers report about the connectors behind captured tables (serde/cdc/capture_status.h), and
+// tells the log of cuts where their transactions end, or that nobody states this. Thread-safe.
 #pragma once
 
+#include <chrono>
+#include <condition_variable>
 #include <functional>
 #include <map>
 #include <optional>
@@ -13,19 +15,27 @@
 #include "sql/runtime/capture_reports.h"
 #include "sql/runtime/cluster.h"
 #include "sql/runtime/persistent_queries.h"
+#include "streams/runtime/cut_log.h"
 
 namespace highwater::sql {
 
 // Whether its records are change events, with or without ENVELOPE.
 bool is_captured(const Source& source);
 
+struct CaptureAge {
+  std::int64_t as_of_ms = 0;  // by this server's wall clock: the stated ends have all that was committed until then
+  std::string cause = {};     // a clause that says why they are behind; may be empty
+};
+
 class CaptureWatch {
  public:
   // `on_recovered` is called with a captured table's topic before its trouble or one of its gaps ends. The readers of
   // the topic then have at most that coverage.
   using OnRecovered = std::function<void(const std::string& topic, Coverage)>;
+  // With logins, a statement may create a status topic for the scope of its user.
+  enum class HasLogins : bool { no, yes };
   CaptureWatch(const ServerSettings& settings, const CommandLog& commands, PersistentQueries& queries,
-               ClientsPtr clients, OnRecovered on_recovered);
+               streams::CutLog& cuts, ClientsPtr clients, HasLogins has_logins, OnRecovered on_recovered);
 
   void stop() { task_.stop(); }
 
@@ -33,8 +43,14 @@ class CaptureWatch {
   bool is_loaded() const;
   std::optional<CaptureTrouble> trouble_of(const std::string& topic) const;
   std::vector<ConnectorGap> gaps_of(const std::string& topic) const;
+  // Nothing if nobody states the ends of the topic. For a quiet database, the time follows its heartbeats.
+  std::optional<CaptureAge> as_of(const std::string& topic) const;
+  // Waits until the log of cuts has statements with all that the databases of these topics have committed before the
+  // call. It skips the topics that nobody states. The error names the connector.
+  kafka::Result<void> await_present(const std::set<std::string>& topics,
+                                    std::chrono::steady_clock::time_point deadline);
 
-  // For a statement about a captured table. Returns why its readers would not be warned, or nothing. `user` is not
+  // For a statement about a captured table. Returns a warning if nobody states its transactions. `user` is not
   // null if rights may be limited to a prefix, and creates the status topic there. Blocks for a few seconds at most.
   std::string ensure_reports(const std::string& topic, Clients* user);
 
@@ -46,32 +62,61 @@ class CaptureWatch {
     std::int64_t first_end = 0;  // earlier records were written before the consumer was opened
     bool is_settled = false;     // it was read to there, or cannot be read
     Instant check_due = {};
+    bool was_missing = false;
+    bool is_blank = false;  // it has no record
+    // By connector: the last statement before first_end, with its time. Only that one is parsed.
+    std::map<std::string, std::pair<std::optional<std::string>, std::int64_t>> unparsed = {};
   };
+  // A status topic, and the id of a connector whose statements come from it.
+  using Stater = std::pair<std::string, std::string>;
+  using Requests = std::map<Stater, std::int64_t>;  // with the offset of the first one
   struct Reports {
     CaptureReports reports;
     Instant opened;
+    Instant complete;  // by then, each worker has found the topic
   };
 
   kafka::Milliseconds step();
+  void follow_catalog(const LogState& state);
   void check(const std::string& name, Feed& feed);
   void read(const std::string& name, Feed& feed);
   void close(const std::string& name, Feed& feed);
+  void on_record(const std::string& name, Feed& feed, const kafka::Received& record);
+  void on_statement(const std::string& name, const std::string& id, std::optional<std::string_view> value,
+                    std::int64_t written_ms);
+  void parse_statements(const std::string& name, Feed& feed);
+  void pass_kept_statements();
+  bool decide_topics();
+  void mark_if_blank(const std::string& name, Feed& feed);
   void note_troubles();
   void find_other_writers();
   void await_pass(Instant deadline);
+  kafka::Result<std::int64_t> send_request(const Stater& stater, std::chrono::steady_clock::time_point deadline);
+  std::map<Stater, std::string> find_unanswered(const std::set<std::string>& topics, const Requests& requests) const
+      HW_REQUIRES(mutex_);
+  std::string describe_silence(const std::string& topic) const HW_REQUIRES(mutex_);
+  bool is_overruled(const std::string& name, const std::string& id) const HW_REQUIRES(mutex_);
+  std::vector<Stater> staters_of(const std::string& topic) const HW_REQUIRES(mutex_);
+  const KeptStatement* statement_of(const Stater& stater) const HW_REQUIRES(mutex_);
   const CaptureReports* reports_on(const std::string& topic) const HW_REQUIRES(mutex_);
   std::optional<CaptureTrouble> present_trouble(const std::string& topic) const HW_REQUIRES(mutex_);
   std::vector<ConnectorGap> present_gaps(const std::string& topic) const HW_REQUIRES(mutex_);
 
   const ServerSettings& settings_;
   const CommandLog& commands_;
+  streams::CutLog& cuts_;
   ClientsPtr clients_;
+  const HasLogins has_logins_;
   OnRecovered on_recovered_;
   // Only for the task.
   std::set<std::string> topics_;  // of the captured tables
   std::int64_t sequence_ = -1;    // of the command that they follow from
   std::map<std::string, Feed> feeds_;
   Instant writers_due_ = {};
+  Instant pass_due_ = {};                      // until then, a step only reads
+  bool has_news_ = false;                      // so a pass is due
+  bool owes_statements_ = false;               // the log of cuts may lack some of those that are kept
+  std::map<std::string, Instant> new_topics_;  // until then, the status topic of their scope may still be created
 
   mutable Mutex mutex_;
   std::map<std::string, Reports> reports_ HW_GUARDED_BY(mutex_);          // by status topic, while it can be read
@@ -79,6 +124,9 @@ class CaptureWatch {
   std::map<std::string, std::vector<ConnectorGap>> gaps_ HW_GUARDED_BY(mutex_);  // the same
   // By topic: the time of an unattended trouble after which another writer has continued.
   std::map<std::string, std::int64_t> continued_ HW_GUARDED_BY(mutex_);
+  std::set<std::string> stated_ HW_GUARDED_BY(mutex_);  // a topic is in neither of these two until that is known
+  std::set<std::string> unstated_ HW_GUARDED_BY(mutex_);
+  std::condition_variable changed_;  // those two, or a statement
   bool is_loaded_ HW_GUARDED_BY(mutex_) = false;
   std::uint64_t requested_passes_ HW_GUARDED_BY(mutex_) = 0;  // each looks for the status topics at once
   std::uint64_t finished_passes_ HW_GUARDED_BY(mutex_) = 0;

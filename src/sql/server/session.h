@@ -44,7 +44,12 @@ struct Backend {
   PersistentQueries queries;
   Replacements replacements{settings, commands, queries, servers, own_clients, context.log()};
   AnswerWatch answers{settings, commands, queries, own_clients, context.log()};
-  CaptureWatch captures{settings, commands, queries, own_clients,
+  CaptureWatch captures{settings,
+                        commands,
+                        queries,
+                        cuts,
+                        own_clients,
+                        CaptureWatch::HasLogins{context.requires_login()},
                         [this](const std::string& topic, Coverage coverage) { answers.refill(topic, coverage); }};
   CaptureTypeWatch captured_types{settings, commands, queries, own_clients, context.log()};
   Stalls stalls;

@@ -17,14 +17,14 @@ constexpr std::int64_t missing_topic_check_ms = 1500;
 constexpr std::int64_t known_topic_check_ms = 10'000;
 constexpr std::int64_t refused_topic_check_ms = 300'000;  // the brokers log each refusal
 
-CaptureState capture_state_of(const CaptureJob& job) {
+CaptureState capture_state_of(const CaptureJob& job, const StatementPublisher& statements) {
   if (job.status.state == JobState::failed) return CaptureState::failed;
   if (job.status.state == JobState::stopped) return CaptureState::stopped;
   if (job.status.state == JobState::paused) return CaptureState::paused;
   const bool is_current = job.facts.current_ms && monotonic_ms() - *job.facts.current_ms < behind_limit_ms;
   if (job.status.is_retrying && !is_current) return CaptureState::retrying;
   if (job.facts.is_in_snapshot) return CaptureState::snapshot;
-  return is_current ? CaptureState::current : CaptureState::behind;
+  return is_current && !statements.is_blocked() ? CaptureState::current : CaptureState::behind;
 }
 
 // `outputs` has the written topics, and `before` is the last report.
@@ -43,10 +43,13 @@ void add_captured(cdc::CaptureOutputs& outputs, const cdc::CaptureOutputs& befor
   for (const std::string& topic : outputs.topics) check(topic, wall_clock_ms());
 }
 
-cdc::CaptureStatus next_status(const cdc::CaptureStatus& before, const CaptureJob& job) {
+cdc::CaptureStatus next_status(const cdc::CaptureStatus& before, const CaptureJob& job,
+                               const StatementPublisher& statements) {
   const std::int64_t now = wall_clock_ms();
-  cdc::CaptureStatus status{job.connector, capture_state_of(job), before.since_ms,
-                            before.started_ms == 0 ? now : before.started_ms};
+  cdc::CaptureStatus status{job.connector, capture_state_of(job, statements), before.since_ms,
+                            before.started_ms == 0 ? now : before.started_ms,
+                            job.facts.states_ends && !statements.is_too_large()};
+  if (status.state == CaptureState::behind) status.replica = job.facts.replica;
   const auto is_late = [](CaptureState state) {
     return state == CaptureState::behind || state == CaptureState::retrying;
   };
@@ -56,6 +59,16 @@ cdc::CaptureStatus next_status(const cdc::CaptureStatus& before, const CaptureJo
   if (is_late(status.state) && job.facts.current_ms) status.since_ms -= monotonic_ms() - *job.facts.current_ms;
   if (status.state == CaptureState::failed && job.status.last_error_ms != 0) status.since_ms = job.status.last_error_ms;
   return status;
+}
+
+// Readers have not got the events that end the earlier gaps.
+void keep_gaps(std::vector<cdc::Gap>& gaps, const std::vector<cdc::Gap>& earlier) {
+  for (const cdc::Gap& gap : earlier) {
+    const auto is_same = [&](const cdc::Gap& it) {
+      return it.table == gap.table && it.column == gap.column && it.cause == gap.cause;
+    };
+    if (gaps.size() < cdc::max_status_items && std::ranges::none_of(gaps, is_same)) gaps.push_back(gap);
+  }
 }
 
 }  // namespace
@@ -72,15 +85,76 @@ void CaptureReporter::stop() {
 }
 
 Milliseconds CaptureReporter::step() {
-  const std::vector<CaptureJob> jobs = jobs_.captures();
-  for (const CaptureJob& job : jobs) report(job);
-  report_deletions();
-  return reported_.empty() ? kafka::Task::until_woken : report_check;
+  if (has_changes_.exchange(false) || monotonic_ms() >= report_due_ms_) {
+    const std::vector<CaptureJob> jobs = jobs_.captures();
+    for (const CaptureJob& job : jobs) report(job);
+    report_deletions();
+    report_due_ms_ = monotonic_ms() + report_check.count();
+  }
+  if (reported_.empty()) {
+    destinations_.clear();
+    return kafka::Task::until_woken;
+  }
+  Milliseconds delay(report_due_ms_ - monotonic_ms());
+  for (auto& [connector, reported] : reported_) delay = std::min(delay, publish(reported));
+  for (auto& [topic, destination] : destinations_) read_requests(topic, destination);
+  return std::max(delay, kafka::Task::at_once);
 }
 
-// A connector that has run on another worker meanwhile may have other gaps.
+Milliseconds CaptureReporter::publish(Reported& reported) {
+  const auto send_statement = [&](const std::string& topic, const std::string& value, const kafka::OnDelivery& done) {
+    if (has_changes_) return false;  // a new gap comes first
+    const std::string key = std::string(cdc::statement_key_prefix) + id_of(reported.status.connector);
+    if (const auto sent = send({.topic = topic, .key = key, .value = value, .partition = 0}, done); !sent)
+      done(std::unexpected(sent.error()));
+    return true;
+  };
+  return reported.statements.publish(send_statement, task_.waker());
+}
+
+// A reader repeats a request that this misses.
+void CaptureReporter::read_requests(const std::string& topic, Destination& destination) {
+  if (!destination.exists || monotonic_ms() < destination.read_due_ms) return;
+  if (!destination.requests) {
+    kafka::Config settings = environment_.worker.consumer;
+    settings.erase("group.id");
+    settings["client.id"] = "connect-capture-status";
+    settings["enable.auto.commit"] = settings["allow.auto.create.topics"] = "false";
+    settings["auto.offset.reset"] = "latest";
+    settings["isolation.level"] = "read_uncommitted";
+    settings["fetch.min.bytes"] = "1";
+    auto opened = kafka::Consumer::open(settings, environment_.runtime);
+    if (!opened || !opened->assign({{topic, 0}})) {
+      destination.read_due_ms = monotonic_ms() + known_topic_check_ms;
+      return;
+    }
+    opened->on_ready(task_.waker());
+    destination.requests.emplace(std::move(*opened));
+  }
+  const auto records = destination.requests->poll(Milliseconds(0));
+  if (!records) {
+    if (records.error().is_transient()) return;
+    log_.debug("Cannot read the requests in topic {}: {}", topic, records.error().text);
+    destination.requests.reset();
+    destination.read_due_ms = monotonic_ms() + refused_topic_check_ms;
+    return;
+  }
+  if (records->empty()) return;
+  task_.wake();
+  const std::string prefix = std::string(cdc::request_key_prefix) + id_of("");
+  for (const kafka::Received& record : *records) {
+    const std::string_view key = record.key.value_or("");
+    if (!key.starts_with(prefix)) continue;
+    if (const auto asked = reported_.find(std::string(key.substr(prefix.size()))); asked != reported_.end())
+      asked->second.statements.on_request(topic, record.offset);
+  }
+}
+
+// A connector that has run on another worker meanwhile may have other gaps, and later statements.
 void CaptureReporter::forget_outdated_gaps(Reported& reported) {
-  if (monotonic_ms() > reported.status_due_ms + longest_restart_ms) reported.gaps.reset();
+  if (monotonic_ms() <= reported.status_due_ms + longest_restart_ms) return;
+  reported.gaps.reset();
+  reported.statements.follow(nullptr);
 }
 
 // Also of a connector that has moved, since its new worker may be lost.
@@ -97,6 +171,7 @@ void CaptureReporter::report_deletions() {
     }
     const cdc::CaptureStatus deleted{entry->first, CaptureState::deleted, wall_clock_ms()};
     send(entry->second, cdc::state_key_prefix, id_of(entry->first), deleted.to_text());
+    send(entry->second, cdc::statement_key_prefix, id_of(entry->first), std::nullopt);
     entry = reported_.erase(entry);
   }
 }
@@ -121,20 +196,23 @@ void CaptureReporter::report(const CaptureJob& job) {
   if (!environment_.configs.find(job.connector)) return;
   Reported& reported = reported_[job.connector];
   forget_outdated_gaps(reported);
-  cdc::CaptureOutputs outputs{job.prefix, environment_.statuses.topics(job.connector),
-                              job.facts.collations.value_or(reported.outputs.collations)};
+  cdc::CaptureOutputs outputs{job.prefix, environment_.statuses.topics(job.connector)};
   // A deletion resets the topics first.
   outputs.topics.insert(reported.outputs.topics.begin(), reported.outputs.topics.end());
   add_captured(outputs, reported.outputs, job);
-  cdc::CaptureStatus status = next_status(reported.status, job);
   std::set<std::string> destinations = find_destinations(outputs);
+  if (job.facts.ends || !job.facts.states_ends) reported.statements.follow(job.facts.ends);
+  reported.statements.set_destinations(destinations);
+  cdc::CaptureStatus status = next_status(reported.status, job, reported.statements);
+  std::optional<std::vector<cdc::Gap>> gaps = job.facts.gaps;
+  if (gaps && reported.gaps && reported.statements.owes(job.facts.gaps_span)) keep_gaps(*gaps, *reported.gaps);
   if (destinations != reported.destinations) {
     reported.status_due_ms = reported.outputs_due_ms = 0;
     reported.claimed.clear();
   }
   if (status != reported.status) reported.status_due_ms = 0;
-  if (outputs != reported.outputs || (job.facts.gaps && job.facts.gaps != reported.gaps)) reported.outputs_due_ms = 0;
-  if (job.facts.gaps) reported.gaps = job.facts.gaps;
+  if (outputs != reported.outputs || (gaps && gaps != reported.gaps)) reported.outputs_due_ms = 0;
+  if (gaps) reported.gaps = std::move(gaps);
   reported.destinations = std::move(destinations);
   reported.status = std::move(status);
   reported.outputs = std::move(outputs);
@@ -146,6 +224,7 @@ void CaptureReporter::report(const CaptureJob& job) {
     reported.outputs_due_ms = now + outputs_interval_ms;
   }
   if (now >= reported.status_due_ms) {
+    publish(reported);
     send(reported, cdc::state_key_prefix, id_of(job.connector), reported.status.to_text());
     reported.status_due_ms = now + cdc::status_interval_ms;
   }
@@ -184,17 +263,29 @@ bool CaptureReporter::exists(const std::string& topic) {
   }
   const auto facts = admin_->describe_topic(topic);
   if (!facts && !is_unknown_topic(facts.error()) && facts.error().is_transient()) return destination.exists;
-  destination.exists = facts.has_value();
+  // A topic that was created again counts as missing for a moment, so that it gets all records.
+  const bool is_replaced = facts && destination.exists && facts->id != destination.id;
+  destination.exists = facts && !is_replaced;
+  if (facts) destination.id = facts->id;
+  if (!destination.exists) destination.requests.reset();
+  if (is_replaced) destination.check_due_ms = monotonic_ms() + report_check.count();
   if (!facts)
     destination.check_due_ms =
         monotonic_ms() + (is_unknown_topic(facts.error()) ? missing_topic_check_ms : refused_topic_check_ms);
   return destination.exists;
 }
 
-// A record that is lost is soon repeated, and one that comes late would be wrong.
 void CaptureReporter::send(const Reported& reported, std::string_view key_prefix, const std::string& name,
-                           const std::string& value) {
-  if (!producer_ && !reported.destinations.empty()) {
+                           std::optional<std::string_view> value) {
+  const std::string key = std::string(key_prefix) + name;
+  for (const std::string& topic : reported.destinations)
+    if (const auto sent = send({.topic = topic, .key = key, .value = value, .partition = 0}); !sent)
+      log_.debug("Cannot report the state of change capture to topic {}: {}", topic, sent.error().text);
+}
+
+// A record that is lost is soon repeated, and one that comes late would be wrong.
+kafka::Result<void> CaptureReporter::send(const kafka::Record& record, kafka::OnDelivery done) {
+  if (!producer_) {
     kafka::Config settings = environment_.worker.producer;
     settings.erase("transactional.id");
     settings["client.id"] = "connect-capture-status";
@@ -204,13 +295,10 @@ void CaptureReporter::send(const Reported& reported, std::string_view key_prefix
     settings["request.timeout.ms"] = "3000";
     settings["delivery.timeout.ms"] = "10000";
     auto opened = kafka::Producer::open(settings, environment_.runtime);
-    if (!opened) return log_.debug("Cannot report the state of change capture: {}", opened.error().text);
+    if (!opened) return std::unexpected(opened.error());
     producer_.emplace(std::move(*opened));
   }
-  const std::string key = std::string(key_prefix) + name;
-  for (const std::string& topic : reported.destinations)
-    if (const auto sent = producer_->send({.topic = topic, .key = key, .value = value, .partition = 0}); !sent)
-      log_.debug("Cannot report the state of change capture to topic {}: {}", topic, sent.error().text);
+  return producer_->send(record, std::move(done));
 }
 
 }  // namespace highwater::connect

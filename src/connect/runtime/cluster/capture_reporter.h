@@ -1,7 +1,9 @@
 // Writes the state of this worker's sources of change events to the topics that SQL has created for it
-// (serde/cdc/capture_status.h). It repeats each state, so that readers notice a lost worker. Thread-safe.
+// (serde/cdc/capture_status.h). It repeats each state, so that readers notice a lost worker. A statement follows
+// the gaps that have begun before it, and precedes the end of those that it closes. Thread-safe.
 #pragma once
 
+#include <atomic>
 #include <map>
 #include <optional>
 #include <set>
@@ -9,6 +11,7 @@
 #include <vector>
 
 #include "connect/runtime/cluster/local_jobs.h"
+#include "connect/runtime/cluster/statement_publisher.h"
 #include "serde/cdc/capture_status.h"
 #include "serde/cdc/gap.h"
 
@@ -20,7 +23,11 @@ class CaptureReporter {
   CaptureReporter(const TaskEnvironment& environment, const LocalJobs& jobs, Logger log);
 
   // After a change of a job or of its state.
-  void wake() const { task_.wake(); }
+  void wake() {
+    has_changes_ = true;
+    task_.wake();
+  }
+  void on_statement() const { task_.wake(); }
   void stop();
 
  private:
@@ -32,12 +39,16 @@ class CaptureReporter {
     std::optional<std::vector<cdc::Gap>> gaps;
     std::set<std::string> destinations;  // that have these
     std::set<std::string> claimed;       // the topics whose writer they know it to be
+    StatementPublisher statements;
     std::int64_t status_due_ms = 0;
     std::int64_t outputs_due_ms = 0;
   };
   struct Destination {
     bool exists = false;
+    std::string id;
     std::int64_t check_due_ms = 0;
+    std::optional<kafka::Consumer> requests;
+    std::int64_t read_due_ms = 0;  // after a failure of that consumer
   };
 
   Milliseconds step();
@@ -45,16 +56,22 @@ class CaptureReporter {
   void report_deletions();
   void add_ends(cdc::Gap& gap);
   void report(const CaptureJob& job);
+  Milliseconds publish(Reported& reported);
+  void read_requests(const std::string& topic, Destination& destination);
   void claim_topics(Reported& reported);
   std::set<std::string> find_destinations(const cdc::CaptureOutputs& outputs);
   bool exists(const std::string& topic);
   std::string id_of(const std::string& connector) const;
-  void send(const Reported& reported, std::string_view key_prefix, const std::string& name, const std::string& value);
+  void send(const Reported& reported, std::string_view key_prefix, const std::string& name,
+            std::optional<std::string_view> value);
+  kafka::Result<void> send(const kafka::Record& record, kafka::OnDelivery done = {});
 
   const TaskEnvironment& environment_;
   const LocalJobs& jobs_;
   Logger log_;
+  std::atomic<bool> has_changes_ = false;
   // Only for the task.
+  std::int64_t report_due_ms_ = 0;
   std::optional<kafka::Admin> admin_;
   std::optional<kafka::Producer> producer_;
   std::map<std::string, Reported> reported_;  // by connector, until it is deleted

@@ -41,7 +41,8 @@ class WorkerThread final : public Worker {
                      sink,
                      [this](const JobId& id) { on_status_change(id); },
                      [this] { membership_->wake(); },
-                     [this] { captures_.wake(); }} {}
+                     [this] { captures_.wake(); },
+                     [this] { captures_.on_statement(); }} {}
 
   ~WorkerThread() override { stop_logs(); }
 

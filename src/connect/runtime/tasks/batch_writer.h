@@ -37,6 +37,7 @@ class BatchWriter {
   // Why the last record was not taken.
   std::string& send_error() { return send_error_; }
   std::int64_t transaction_begun_ms() const { return transaction_begun_ms_; }
+  std::int64_t skipped_refusals() const { return skipped_refusals_; }
   TaskResult<> check_topics() { return topics_.check(commits_); }
   CopyingSourceTask* copying_task() const { return dynamic_cast<CopyingSourceTask*>(task_.get()); }
   CaptureTask* capture_task() const { return dynamic_cast<CaptureTask*>(task_.get()); }
@@ -113,6 +114,7 @@ class BatchWriter {
       // A failed record aborts its transaction, so it cannot be skipped there.
       if (blames_record(error) && !is_transactional_) result = runner_.tolerate(result.error().text);
       if (result) {
+        ++skipped_refusals_;
         report_unsent(any_table, "A record that Kafka has refused was skipped: " + with_remedy(error).text);
         continue;
       }
@@ -229,10 +231,20 @@ class BatchWriter {
       task->on_unsent(table, problem, commits_.has_batch() ? batch_.offsets : std::span<SourceOffset>());
   }
 
+  kafka::Result<void> send(const kafka::Record& record) {
+    EndsTracker* const tracker = reports_.ends();
+    if (tracker == nullptr)
+      return producer_.send(record, copied_.empty() ? reports_.callback() : reports_.callback(copied_[sent_]));
+    const CaptureEnds::Ticket ticket = tracker->on_sending(record.topic);
+    kafka::Result<void> sent = producer_.send(record, reports_.callback(ticket));
+    if (!sent) tracker->update([&](CaptureEnds& ends) { ends.on_unsent(ticket); });
+    return sent;
+  }
+
   Done write_record(const kafka::Record& record) {
     HW_TRY(topics_.prepare(record.topic));
     HW_TRY(begin_transaction());
-    const auto sent = producer_.send(record, copied_.empty() ? reports_.callback() : reports_.callback(copied_[sent_]));
+    const auto sent = send(record);
     if (sent) {
       ++runner_.counters().written;
       return true;
@@ -329,6 +341,7 @@ class BatchWriter {
   SourceTopics topics_{runner_, runner_.runtime()};
   std::set<std::uint32_t> rewound_;  // streams, since the last poll
   std::int64_t transaction_begun_ms_ = 0;
+  std::int64_t skipped_refusals_ = 0;
   std::string send_error_;
   DeliveryReports reports_;
   kafka::Producer producer_;  // last: its callbacks use reports_

@@ -39,25 +39,43 @@ std::vector<cdc::Gap> routed_gaps(cdc::Gap gap, const CaptureTask& task, const C
 
 }  // namespace
 
-void CaptureFacts::on_started(const CaptureTask& task) {
+void CaptureFacts::on_started(std::shared_ptr<EndsTracker> ends) {
   const MutexLock lock(mutex_);
-  facts_.collations = task.collations();
+  facts_.states_ends = ends != nullptr;
+  facts_.ends.swap(ends);
+  facts_.gaps_span = 1;
 }
 
-bool CaptureFacts::on_polled(const CaptureTask& task, const ConnectorConfig& config, const GapList& gaps) {
-  CaptureProgress progress = task.progress();
+CaptureEnds::Patterns CaptureFacts::captured() const {
+  const MutexLock lock(mutex_);
+  return facts_.captured;
+}
+
+CaptureEnds::Patterns CaptureFacts::held() const {
+  const MutexLock lock(mutex_);
+  return held_;
+}
+
+bool CaptureFacts::on_polled(const CaptureTask& task, const CaptureProgress& progress, const ConnectorConfig& config,
+                             const GapList& gaps) {
   const std::int64_t now = monotonic_ms();
   const MutexLock lock(mutex_);
   facts_.current_ms = progress.current_ms;
+  facts_.replica = progress.replica;
   if (progress.tables && progress.tables != tables_) {
     tables_ = progress.tables;
     facts_.captured = std::make_shared<const std::set<std::string>>(captured_topics(task, config, *tables_));
   }
   facts_.is_in_snapshot = progress.is_in_snapshot;
-  if (progress.is_in_snapshot) progress.unread_tables = {any_table};
-  if (gaps == shown_gaps_ && progress.unread_tables == unread_tables_ && now < gaps_due_ms_) return false;
+  std::vector<std::string> unread =
+      progress.is_in_snapshot ? std::vector<std::string>{any_table} : progress.unread_tables;
+  if (gaps == shown_gaps_ && unread == unread_tables_ && now < gaps_due_ms_) return false;
   shown_gaps_ = gaps;
-  unread_tables_ = std::move(progress.unread_tables);
+  if (unread != unread_tables_)
+    held_ = unread.empty() ? nullptr
+                           : std::make_shared<const std::set<std::string>>(
+                                 captured_topics(task, config, {unread.begin(), unread.end()}));
+  unread_tables_ = std::move(unread);
   gaps_due_ms_ = now + gaps_interval_ms;
   facts_.gaps.emplace();
   std::erase_if(gaps_, [&](const auto& entry) { return entry.second.until_ms <= now; });
@@ -68,12 +86,15 @@ bool CaptureFacts::on_polled(const CaptureTask& task, const ConnectorConfig& con
   for (const cdc::Gap& of_table : present)
     for (const cdc::Gap& gap : routed_gaps(of_table, task, config))
       gaps_.try_emplace({gap.table, gap.column, gap.cause}, ReportedGap{gap}).first->second.until_ms = INT64_MAX;
+  const auto has_ended = [&](const auto& entry) { return entry.second.until_ms == now + gap_linger_ms; };
+  if (facts_.ends && std::ranges::any_of(gaps_, has_ended)) facts_.gaps_span = facts_.ends->open_span();
   return gaps_.size() > known;
 }
 
 void CaptureFacts::on_released() {
   const MutexLock lock(mutex_);
   facts_.current_ms.reset();
+  facts_.replica = cdc::ReplicaState::current;
   facts_.is_in_snapshot = false;
 }
 

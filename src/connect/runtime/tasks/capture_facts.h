@@ -14,6 +14,7 @@
 #include "connect/api/capture_task.h"
 #include "connect/runtime/config/connector_config.h"
 #include "connect/runtime/storage/gap_list.h"
+#include "connect/runtime/tasks/ends_tracker.h"
 
 namespace highwater::connect {
 
@@ -24,12 +25,20 @@ class CaptureFacts {
     std::optional<std::int64_t> current_ms;                 // see CaptureProgress
     std::optional<std::vector<cdc::Gap>> gaps;              // by topic, once a task has polled
     std::shared_ptr<const std::set<std::string>> captured;  // as in cdc::CaptureOutputs
-    std::optional<cdc::Collations> collations;              // once a task has started
+    cdc::ReplicaState replica = cdc::ReplicaState::current;
+    bool states_ends = true;
+    std::shared_ptr<EndsTracker> ends;  // of the last task that has started
+    std::int64_t gaps_span = 0;         // the gaps that have ended last until this span is stated
   };
 
-  void on_started(const CaptureTask& task);
+  // `ends` is null for a task that cannot state them.
+  void on_started(std::shared_ptr<EndsTracker> ends);
   // After each poll. Returns whether the task has a new gap, which readers must learn of before its later events.
-  bool on_polled(const CaptureTask& task, const ConnectorConfig& config, const GapList& gaps);
+  bool on_polled(const CaptureTask& task, const CaptureProgress& progress, const ConnectorConfig& config,
+                 const GapList& gaps);
+  // The topics of the tables, and of those whose rows are being sent again.
+  CaptureEnds::Patterns captured() const;
+  CaptureEnds::Patterns held() const;
   void on_released();
   Snapshot get() const;
 
@@ -47,6 +56,7 @@ class CaptureFacts {
   // The gaps are listed again when one of these two changes, and when that is due.
   GapList shown_gaps_ HW_GUARDED_BY(mutex_);
   std::vector<std::string> unread_tables_ HW_GUARDED_BY(mutex_);
+  CaptureEnds::Patterns held_ HW_GUARDED_BY(mutex_);  // the topics of those
   std::int64_t gaps_due_ms_ HW_GUARDED_BY(mutex_) = 0;
 };
 

@@ -6,6 +6,7 @@
 #include <mutex>
 
 #include "connect/api/kafka_source.h"
+#include "connect/runtime/tasks/ends_tracker.h"
 
 namespace highwater::connect {
 
@@ -18,6 +19,15 @@ class DeliveryReports {
 
   kafka::OnDelivery callback() {
     return [this](const auto& result) { on_delivery(result, std::nullopt); };
+  }
+  // Only with ends().
+  kafka::OnDelivery callback(CaptureEnds::Ticket ticket) {
+    return [this, ticket](const kafka::Result<kafka::Delivered>& result) {
+      ends_->update([&](CaptureEnds& ends) {
+        return result ? ends.on_delivered(ticket, result->partition, result->offset) : ends.on_refused(ticket);
+      });
+      on_delivery(result, std::nullopt);
+    };
   }
   kafka::OnDelivery callback(const CopiedRecord& copied) {
     while (streams_.size() <= copied.stream) streams_.push_back({this, static_cast<std::uint32_t>(streams_.size())});
@@ -32,6 +42,10 @@ class DeliveryReports {
       stream->owner->receipts_.push_back({stream->number, origin, result->offset});
     };
   }
+
+  // Precedes the first record.
+  void track_ends(std::shared_ptr<EndsTracker> ends) { ends_ = std::move(ends); }
+  EndsTracker* ends() const { return ends_.get(); }
 
   bool has_acknowledgements() const { return acknowledged_ != taken_; }
   bool take_acknowledgements() {
@@ -63,6 +77,7 @@ class DeliveryReports {
     return std::exchange(list, {});
   }
 
+  std::shared_ptr<EndsTracker> ends_;
   std::deque<Stream> streams_;
   std::atomic<std::int64_t> acknowledged_ = 0;
   std::int64_t taken_ = 0;  // of these

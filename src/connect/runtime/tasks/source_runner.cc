@@ -40,13 +40,53 @@ class SourceRunner final : public WorkerSourceContext {
     HW_ASSIGN(task_, config().type->start_source(config().own, *this));
     for (const auto& [id, aborting] : aborting_records_)
       writer_->copying_task()->hold_back(aborting.partition, aborting.record, time_until(aborting.retry_at_ms));
-    if (const CaptureTask* capture = writer_->capture_task()) capture_facts_.on_started(*capture);
+    if (const CaptureTask* capture = writer_->capture_task()) start_capture(*capture);
     commit_at_ms_ = monotonic_ms() + commit_interval_ms();
     started_ms_ = progress_ms_ = monotonic_ms();
     // A task that copies from Kafka takes turns through its consumer.
     takes_turns_ = !names_clusters(*config().type);
     has_backlog_ = takes_turns_;
     return {};
+  }
+
+  void start_capture(const CaptureTask& capture) {
+    std::shared_ptr<EndsTracker> tracker;
+    // Without acknowledgements, no offset is known.
+    if (capture.states_boundaries() && value_or_default(config().producer, std::string("acks")) != "0")
+      tracker = std::make_shared<EndsTracker>(config().producer, runtime(),
+                                              EndsTracker::Wakers{waker(), environment_.on_statement});
+    writer_->reports().track_ends(tracker);
+    stated_topics_.reset();
+    capture_facts_.on_started(std::move(tracker));
+    environment_.on_new_gap();
+  }
+
+  EndsTracker* ends_tracker() { return writer_ ? writer_->reports().ends() : nullptr; }
+
+  CaptureProgress note_progress(const CaptureTask& capture) {
+    CaptureProgress progress = capture.progress();
+    if (capture_facts_.on_polled(capture, progress, config(), gaps())) environment_.on_new_gap();
+    if (CaptureEnds::Patterns topics = capture_facts_.captured(); ends_tracker() && topics != stated_topics_) {
+      stated_topics_ = std::move(topics);
+      const std::set<std::string> written = environment_.statuses.topics(connector_name());
+      ends_tracker()->update([&](CaptureEnds& ends) { ends.set_topics(stated_topics_, written); });
+    }
+    return progress;
+  }
+
+  // The producer has taken the batch. Skipped records have gaps by now, which readers learn of first.
+  void note_boundary(const CaptureTask& capture, EndsTracker& tracker) {
+    CaptureProgress progress = note_progress(capture);
+    CaptureEnds::Patterns held = capture_facts_.held();
+    tracker.update([&](CaptureEnds& ends) {
+      ends.on_skipped(writer_->skipped_refusals());
+      if (progress.boundary)
+        ends.on_boundary({std::move(*progress.boundary), progress.current_ms, progress.answered, std::move(held)});
+      if (!commits_.is_in_transaction()) ends.on_committed();
+    });
+    // The last records of a transaction do not linger.
+    if (progress.boundary && !writer_->batch().records.empty())
+      static_cast<void>(writer_->producer().flush(Milliseconds(0)));
   }
 
   std::unexpected<TaskError> store_error(std::string_view action, const Failure& error) const {
@@ -56,6 +96,7 @@ class SourceRunner final : public WorkerSourceContext {
 
   TaskResult<> release() override {
     capture_facts_.on_released();
+    if (EndsTracker* tracker = ends_tracker()) tracker->close();
     leave_turn();
     if (commits_.has_lost_records() && writer_->copying_task() != nullptr && !is_transactional_ && !has_transforms())
       writer_->keep_acknowledged_positions();
@@ -177,14 +218,15 @@ class SourceRunner final : public WorkerSourceContext {
   void leave_turn() { turn_.update(client::ReadTurn::Need::no, io::read_monotonic()); }
 
   Done work() {
+    CaptureTask* const capture = writer_->capture_task();
+    EndsTracker* const tracker = ends_tracker();
     if (commits_.may_poll()) {
+      if (tracker != nullptr) capture->on_request(tracker->requests());
       HW_TRY(writer_->poll());
       const SourceBatch& batch = writer_->batch();
       has_backlog_ = takes_turns_ && batch.records.size() >= backlog_records && batch.idle_time.count() == 0;
       if (!has_backlog_) leave_turn();
-      if (const CaptureTask* capture = writer_->capture_task();
-          capture && capture_facts_.on_polled(*capture, config(), gaps()))
-        environment_.on_new_gap();
+      if (capture != nullptr) note_progress(*capture);
       if (const auto lag_bytes = batch.lag_bytes) set_lag({}, lag_bytes);
       if (writer_->producer().waiting() == 0) progress_ms_ = monotonic_ms();
     }
@@ -192,6 +234,7 @@ class SourceRunner final : public WorkerSourceContext {
       HW_ASSIGN(const bool is_sent, writer_->send_batch(commit_at_ms_));
       if (!is_sent) return false;
       HW_TRY(check_deliveries());
+      if (tracker != nullptr) note_boundary(*capture, *tracker);
     }
     return commits_.is_committing() ? commit() : true;
   }
@@ -271,6 +314,7 @@ class SourceRunner final : public WorkerSourceContext {
     for (const SourceOffset& stored : commit.offsets)
       if (writer_->capture_task() != nullptr && stored.offset.contains(running_member)) running_offset_ = stored;
     commits_.on_committed();
+    if (EndsTracker* tracker = ends_tracker()) tracker->update([](CaptureEnds& ends) { ends.on_committed(); });
     ++counters_.commits;
     writer_->pass_receipts();
     if (task_) HW_TRY(blocking([&] { return task_->committed(commit.offsets); }));
@@ -307,6 +351,7 @@ class SourceRunner final : public WorkerSourceContext {
   bool takes_turns_ = false;
   bool has_backlog_ = false;                       // as the last poll suggests
   BatchWriter::AbortingRecords aborting_records_;  // they outlast the task
+  CaptureEnds::Patterns stated_topics_;
   std::unique_ptr<SourceTask> task_;
   std::optional<BatchWriter> writer_;  // exists while the task does
 };

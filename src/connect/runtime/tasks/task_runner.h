@@ -36,7 +36,8 @@ struct TaskEnvironment {
   LogSink& log;
   std::function<void(const JobId&)> on_status_change;  // see TaskRunner::watch_status()
   std::function<void()> on_stopped;                    // a task with TargetState::stopped has ended
-  std::function<void()> on_new_gap = [] {};            // of a source of change events
+  std::function<void()> on_new_gap = [] {};            // of a source of change events, or a new task of one
+  std::function<void()> on_statement = [] {};          // see EndsTracker
   mutable SocketWatcher sockets = {};
   mutable MemberRemover old_members = MemberRemover(runtime);
 };

@@ -20,8 +20,6 @@ using Step = TransactionReader::Step;
 
 constexpr Milliseconds longest_batch{20};  // while transactions follow each other without a pause
 constexpr std::int64_t log_end_interval_ms = 3000;
-// The stream rests while it asks for the end of the log.
-constexpr Milliseconds probe_timeout{2000};
 constexpr std::int64_t failed_probe_interval_ms = 30'000;
 constexpr std::size_t steps_between_clocks = 64;
 constexpr std::size_t max_bindings = 1024;
@@ -65,18 +63,20 @@ TaskResult<> ChangeStream::read(SourceBatch& batch, const std::optional<Coordina
   const auto deadline = std::chrono::steady_clock::now() + longest_batch;
   origin_.now_us = wall_clock_us();
   bytes_ = 0;
-  // A batch ends with a transaction if it can.
+  const bool continues_transaction = transaction_ != nullptr;
+  // A batch ends with a transaction if it can, and always with one that has begun in an earlier batch.
   for (std::size_t steps = 1; bytes_ < (transaction_ != nullptr ? batch_bytes : batch_bytes / 2); ++steps) {
     if (transaction_ != nullptr) {
       HW_TRY(deliver(batch.records));
       continue;
     }
-    if (limit && offset_.position.at >= *limit) break;
+    if (continues_transaction || (limit && offset_.position.at >= *limit)) break;
     if (steps % steps_between_clocks == 0 && std::chrono::steady_clock::now() > deadline) break;
     HW_ASSIGN(const Step step, reader_.read(Milliseconds(batch.records.empty() ? 0 : 1)));
     if (step == Step::ended) HW_TRY(on_transaction(reader_.transaction()));
     if (std::exchange(has_heard_, step != Step::idle) && step == Step::idle) on_pause();
     if (step != Step::idle) continue;
+    paused_at_ = reader_.log().end();
     if (batch.records.empty()) batch.idle_socket = reader_.log().socket();
     break;
   }
@@ -90,16 +90,23 @@ TaskResult<> ChangeStream::read(SourceBatch& batch, const std::optional<Coordina
   return {};
 }
 
+bool ChangeStream::has_passed(const Coordinates& end) const {
+  const Position& position = offset_.position;
+  return (paused_at_ && *paused_at_ >= end) ||
+         (position.server == reader_.log().server().identity && position.at >= end);
+}
+
 // The socket is also empty within a backlog that arrives slowly. Without heartbeats and recent commits, only the
 // server can tell that from a steady load whose timestamps are old, as on a replica.
 void ChangeStream::on_pause() {
   const std::int64_t now_ms = monotonic_ms();
-  if (reader_.log().is_after_heartbeat()) current_ms_ = now_ms;
+  if (reader_.log().is_after_heartbeat()) {
+    current_ms_ = now_ms;
+    has_had_heartbeat_ = true;
+  }
   if (current_ms_ < log_end_ms_ && reader_.log().end() >= log_end_) current_ms_ = log_end_ms_;
   if (current_ms_ < log_end_ms_ || now_ms - *current_ms_ < log_end_interval_ms || now_ms < next_probe_ms_) return;
-  mysql::Settings settings = options_.connection;
-  settings.connect_timeout = settings.silence_limit = std::min(settings.connect_timeout, probe_timeout);
-  auto connection = mysql::Connection::open(std::move(settings), context_);
+  auto connection = open_for_probe(options_, context_);
   const TaskResult<Position> end = connection ? read_log_end(*connection) : std::unexpected(connection.error());
   next_probe_ms_ = monotonic_ms() + (end ? log_end_interval_ms : failed_probe_interval_ms);
   // Without an answer, the stream goes on, and only a heartbeat or a recent commit shows that it is current.
@@ -112,8 +119,8 @@ TaskResult<> ChangeStream::on_transaction(Transaction& transaction) {
   using enum Transaction::Kind;
   Position& position = offset_.position;
   if (transaction.kind != none) ++transactions_;
-  if (capture::is_recent_commit(std::int64_t{transaction.time} * 1'000'000, origin_.now_us))
-    current_ms_ = monotonic_ms();
+  // The time is in whole seconds.
+  capture::note_commit(std::int64_t{transaction.time} * 1'000'000 + 999'999, origin_.now_us, current_ms_);
   if (const std::uint32_t server_id = reader_.take_restarted_server(); server_id != 0) {
     temporary_tables_.on_restart(server_id);
     offset_.temporary_tables = temporary_tables_.all();

@@ -29,6 +29,10 @@ class ChangeStream {
   // Sets the batch's records, ends_transaction and idle_socket. It starts no transaction from `limit` on.
   TaskResult<> read(SourceBatch& batch, const std::optional<Coordinates>& limit);
   bool is_between_transactions() const { return transaction_ == nullptr; }
+  // Between transactions: whether it has delivered all that precedes this end of the server's binlog.
+  bool has_passed(const Coordinates& end) const;
+  // The same for all that an earlier stream can have sent, and all that a snapshot has seen.
+  bool is_past_repeats() const { return has_had_heartbeat_ || has_passed(reader_.log().end_at_start()); }
   // All that were read, of any table.
   std::int64_t transactions() const { return transactions_; }
   const Offset& offset() const { return offset_; }
@@ -88,6 +92,8 @@ class ChangeStream {
   Coordinates repeats_end_;  // while capture::Repeats is open
   bool has_moved_ = false;
   bool has_heard_ = false;  // an event or a heartbeat, since the log was last idle
+  bool has_had_heartbeat_ = false;
+  std::optional<Coordinates> paused_at_;  // where the log was last idle
   std::optional<std::int64_t> current_ms_;
   Coordinates log_end_;  // the server's at this time:
   std::int64_t log_end_ms_;

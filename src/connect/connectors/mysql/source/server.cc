@@ -27,17 +27,26 @@ TaskResult<mysql::Rows> log_status(mysql::Connection& connection) {
   return status;
 }
 
-// False if the user may not ask.
-TaskResult<bool> is_replica(mysql::Connection& connection) {
-  const mysql::Server& server = connection.server();
-  const auto status = connection.query(server.is_mariadb()            ? "SHOW ALL SLAVES STATUS"
-                                       : server.is_mysql_since(80022) ? "SHOW REPLICA STATUS"
-                                                                      : "SHOW SLAVE STATUS");
-  if (!status && status.error().is_retriable()) return std::unexpected(status.error());
-  return status && status->size() > 0;
-}
-
 }  // namespace
+
+TaskResult<capture::ReplicaStatus> read_replica_status(mysql::Connection& connection) {
+  const mysql::Server& server = connection.server();
+  const bool has_new_names = server.is_mysql_since(80022);
+  const auto rows = connection.query(server.is_mariadb() ? "SHOW ALL SLAVES STATUS"
+                                     : has_new_names     ? "SHOW REPLICA STATUS"
+                                                         : "SHOW SLAVE STATUS");
+  if (!rows && rows.error().is_retriable()) return std::unexpected(rows.error());
+  if (!rows || rows->size() == 0) return capture::ReplicaStatus();
+  const int receiver = rows->column(has_new_names ? "Replica_IO_Running" : "Slave_IO_Running");
+  const int lag = rows->column(has_new_names ? "Seconds_Behind_Source" : "Seconds_Behind_Master");
+  std::int64_t seconds = 0;
+  for (int row = 0; row < rows->size(); ++row) {
+    if (rows->text(row, receiver) != "Yes" || rows->is_null(row, lag))
+      return capture::ReplicaStatus{.is_replica = true};
+    seconds = std::max(seconds, std::min<std::int64_t>(rows->integer(row, lag), INT32_MAX));
+  }
+  return capture::ReplicaStatus{.is_replica = true, .is_running = true, .lag_ms = seconds * 1000};
+}
 
 std::unexpected<TaskError> during(std::string_view action, TaskError error) {
   error.text = fmt::format("{} failed: {}", action, error.text);
@@ -64,6 +73,13 @@ TaskResult<mysql::Connection> open_beside_stream(const Options& options, const T
   HW_TRY(connection.execute("SET SESSION lock_wait_timeout = 1, innodb_lock_wait_timeout = 1"));
   HW_TRY(connection.execute("SET SESSION TRANSACTION ISOLATION LEVEL REPEATABLE READ"));
   return connection;
+}
+
+TaskResult<mysql::Connection> open_for_probe(const Options& options, const TaskContext& context) {
+  constexpr Milliseconds timeout{2000};
+  mysql::Settings settings = options.connection;
+  settings.connect_timeout = settings.silence_limit = std::min(settings.connect_timeout, timeout);
+  return mysql::Connection::open(std::move(settings), context);
 }
 
 bool waits_for_lock(unsigned error_code) {
@@ -110,8 +126,8 @@ TaskResult<std::vector<TableGap>> find_unlogged_tables(mysql::Connection& connec
   std::vector<TableGap> gaps;
   if (const auto updates = server.variables.find("log_replica_updates");
       updates != server.variables.end() && updates->second == "OFF") {
-    HW_ASSIGN(const bool replicates, is_replica(connection));
-    if (replicates)
+    HW_ASSIGN(const capture::ReplicaStatus replica, read_replica_status(connection));
+    if (replica.is_replica)
       gaps.push_back({capture::Gaps::all_tables,
                       "The server is a replica that does not write replicated changes to its binlog; start it with "
                       "log_slave_updates (log_replica_updates), or connect to the primary"});

@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "connect/connectors/capture/server_probe.h"
 #include "connect/connectors/mysql/schema/catalog.h"
 #include "connect/connectors/mysql/source/options.h"
 #include "connect/connectors/mysql/source/position.h"
@@ -19,6 +20,8 @@ TaskResult<mysql::Connection> open_database(const Options& options, const TaskCo
 TaskResult<mysql::Connection> open_beside_stream(const Options& options, const TaskContext& context);
 // Whether such a query may succeed later.
 bool waits_for_lock(unsigned error_code);
+// For a question during which the stream rests, so it soon gives up.
+TaskResult<mysql::Connection> open_for_probe(const Options& options, const TaskContext& context);
 
 struct Server {
   static TaskResult<Server> read(mysql::Connection& connection);
@@ -37,6 +40,9 @@ std::vector<std::string> find_binlog_problems(const Server& server, const Option
 // them.
 TaskResult<std::vector<TableGap>> find_unlogged_tables(mysql::Connection& connection, const Server& server,
                                                        std::span<const TableId> tables);
+
+// Of the channel that is furthest behind. The server is no replica if the user may not ask.
+TaskResult<capture::ReplicaStatus> read_replica_status(mysql::Connection& connection);
 
 // Without server and fingerprint. While transactions commit, the GTIDs need not match the coordinates: MySQL's are
 // those that are visible.

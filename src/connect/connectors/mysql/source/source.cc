@@ -43,6 +43,7 @@ class BinlogSource final : public CaptureTask {
     HW_TRY(tls_files_.load(config.values(), context_, options_.connection));
     HW_ASSIGN(mysql::Connection connection, open_database(options_, context_));
     HW_ASSIGN(server_, Server::read(connection));
+    if (options_.streams()) probe_.start(connection);
     // Later, the source makes up for what it can.
     if (!stored && options_.is_copy) {
       HW_ASSIGN(Findings found,
@@ -70,6 +71,7 @@ class BinlogSource final : public CaptureTask {
   }
 
   TaskResult<> poll(SourceBatch& batch) override {
+    is_at_boundary_ = false;
     if (std::exchange(owes_first_offset_, false)) return commit_offset(batch);
     if (snapshot_) return poll_snapshot(batch);
     if (!options_.streams()) {
@@ -90,10 +92,16 @@ class BinlogSource final : public CaptureTask {
     gaps_.on_unsent(table, problem, offsets);
   }
 
+  bool states_boundaries() const override { return options_.streams(); }
+  void on_request(std::int64_t number) override { probe_.on_request(number); }
+
   CaptureProgress progress() const override {
     if (!options_.streams()) return {snapshot_.has_value(), monotonic_ms()};
-    return {snapshot_.has_value(), stream_ ? stream_->current_ms() : std::nullopt,
-            capture::tables_without_rows(incremental_->queue()), captured_names()};
+    CaptureProgress progress{snapshot_.has_value(), stream_ ? stream_->current_ms() : std::nullopt,
+                             capture::tables_without_rows(incremental_->queue()), captured_names()};
+    if (is_at_boundary_ && stream_) progress.boundary = stream_->offset().position.at.text();
+    probe_.add_to(progress);
+    return progress;
   }
   std::vector<cdc::Gap> gaps() const override { return gaps_.unaccepted(); }
   std::string topic_of(const std::string& table) const override { return options_.topic_of(table); }
@@ -358,6 +366,10 @@ class BinlogSource final : public CaptureTask {
     if (!incremental_->holds_stream()) HW_TRY(stream_->read(batch, incremental_->stream_limit()));
     HW_TRY(incremental_->advance(stream_->offset(), stream_->transactions(), batch));
     list_shared_keys();
+    if (stream_->is_between_transactions()) {
+      probe_.advance([this](const Position& end) { return stream_->has_passed(end.at); });
+      is_at_boundary_ = stream_->is_past_repeats();
+    }
     const Clock::time_point now = Clock::now();
     Clock::time_point due = std::min(now + offset_interval, std::max(now, incremental_->due()));
     if (const bool has_new_gaps = gaps_.take_changed(); incremental_->take_changed() || has_new_gaps) {
@@ -409,6 +421,9 @@ class BinlogSource final : public CaptureTask {
   std::optional<ChangeStream> stream_;
   bool owes_offset_ = false;
   Clock::time_point offset_due_;
+  bool is_at_boundary_ = false;  // after the last poll
+  capture::ServerProbe<mysql::Connection, Position> probe_{
+      {[this] { return open_for_probe(options_, context_); }, read_log_end, read_replica_status}};
   capture::Heartbeats<mysql::Connection> heartbeats_;
 };
 

@@ -88,7 +88,8 @@ TaskResult<> ChangeStream::read_messages(SourceBatch& batch) {
   const Clock::time_point now = Clock::now();
   origin_.now_us = wall_clock_us();
   std::size_t bytes = 0;
-  // A batch ends with a transaction if it can.
+  const bool continues_transaction = commit_lsn_ != 0;
+  // A batch ends with a transaction if it can, and always with one that has begun in an earlier batch.
   while (bytes < (commit_lsn_ == 0 ? capture::batch_bytes / 2 : capture::batch_bytes)) {
     HW_ASSIGN(const auto data, connection_.read_copy(Milliseconds(bytes == 0 ? 0 : 1)));
     if (data.is_end) return retriable("PostgreSQL ended the replication stream");
@@ -97,7 +98,7 @@ TaskResult<> ChangeStream::read_messages(SourceBatch& batch) {
     if (const auto parsed = parse_message(data.bytes, message_); !parsed) return fatal(parsed.error().text);
     HW_TRY(handle(batch.records));
     if (message_.kind == Message::Kind::keepalive && message_.wants_reply) break;
-    if (commit_lsn_ == 0 && Clock::now() - now > longest_batch) break;
+    if (commit_lsn_ == 0 && (continues_transaction || Clock::now() - now > longest_batch)) break;
   }
   if (bytes == 0) batch.idle_socket = PQsocket(connection_.native());
   // A large message may take longer than the limit on silence.
@@ -190,7 +191,7 @@ TaskResult<> ChangeStream::handle_begin(std::vector<Record>& records) {
 
 TaskResult<> ChangeStream::handle_commit(std::vector<Record>& records) {
   origin_.last_commit = message_.commit_lsn;
-  if (capture::is_recent_commit(origin_.time_us, origin_.now_us)) current_ms_ = monotonic_ms();
+  capture::note_commit(origin_.time_us, origin_.now_us, current_ms_);
   if (std::exchange(commit_lsn_, 0) < position_.lsn) {
     replay_.on_progress(message_.commit_lsn);
     return {};

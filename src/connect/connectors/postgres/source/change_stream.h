@@ -25,6 +25,8 @@ class ChangeStream {
   // has an idle_socket.
   TaskResult<bool> read(SourceBatch& batch);
   bool is_between_transactions() const { return commit_lsn_ == 0 && replay_.is_done(); }
+  // Whether it has passed all that an earlier stream can have sent, and all that a snapshot has seen.
+  bool is_past_repeats() const { return position_.lsn >= repeats_end_; }
   // When read() has work even if the server sends nothing.
   Clock::time_point due() const { return std::min({status_due_, silence_due_, ping_due_}); }
   // See CaptureProgress.

@@ -1,4 +1,4 @@
-// Finds out which text the database orders by a language's rules.
+// Finds out by which collations the database orders text.
 #pragma once
 
 #include <cstdint>
@@ -6,12 +6,8 @@
 #include <string>
 
 #include "connect/connectors/postgres/client/connection.h"
-#include "connect/connectors/postgres/source/options.h"
-#include "serde/cdc/capture_status.h"
 
 namespace highwater::connect::postgres_source {
-
-TaskResult<cdc::Collations> read_collations(postgres::Connection& connection, const Options& options);
 
 // With the names of docs/formats/connectors.md. By the numbers of those columns of a table that differ from the
 // database, which has the number 0.

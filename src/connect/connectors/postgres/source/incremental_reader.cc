@@ -42,10 +42,14 @@ void IncrementalReader::forget_transactions() {
   suspend();
   streamed_.clear();
   points_ = {};
+  ahead_until_ = 0;
 }
 
 void IncrementalReader::on_transaction(std::uint32_t id, std::vector<Record>& records) {
-  if (machine_.has_chunk() && !visibility_.sees(id)) machine_.on_unseen_transaction(records);
+  if (machine_.has_chunk() && !visibility_.sees(id)) {
+    machine_.on_unseen_transaction(records);
+    ahead_until_ = read_end_;
+  }
   if (streamed_.size() == max_streamed_ids) streamed_.pop_front();
   streamed_.push_back(id);
 }
@@ -183,6 +187,7 @@ TaskResult<ReadResult> IncrementalReader::begin_whole_read() {
 
 TaskResult<bool> IncrementalReader::read_rows(std::vector<Record>& records, std::vector<std::string>& bad_rows) {
   HW_ASSIGN(const bool is_complete, whole_->read(records, bad_rows));
+  if (is_complete) ahead_until_ = read_end_;
   gaps_.on_losses(whole_->table().full_name(), whole_->take_losses());
   return is_complete;
 }

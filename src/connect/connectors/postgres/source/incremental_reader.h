@@ -54,6 +54,8 @@ class IncrementalReader final : private capture::SnapshotReader {
 
   // With each batch of the stream, when the transactions before `lsn` are delivered.
   TaskResult<> advance(Lsn lsn, SourceBatch& batch);
+  // Whether rows that it has sent may include transactions that the stream has not delivered.
+  bool is_ahead() const { return reached_ < ahead_until_; }
   void add_to(Json& offset) const;
 
   // A read closes only the gaps that are listed before it begins. So one for a signal waits until the catalog has been
@@ -99,6 +101,7 @@ class IncrementalReader final : private capture::SnapshotReader {
   capture::Repeats repeats_;
   std::deque<std::uint32_t> streamed_;  // the latest transactions that no chunk has seen yet
   Lsn reached_ = 0;
+  Lsn ahead_until_ = 0;
   LogEnd log_end_;
   CatalogCheck check_ = CatalogCheck::outdated;  // since the last signal
   // These exist only while there is work. All but the connection are of the first request.

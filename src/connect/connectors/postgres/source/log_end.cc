@@ -15,6 +15,20 @@ TaskResult<bool> is_flushed(postgres::Connection& connection, Lsn end) {
   return rows.flag(0, 0);
 }
 
+// Every user sees whether there is a receiver. The time of the last replayed commit is by the primary's clock.
+TaskResult<capture::ReplicaStatus> read_standby_status(postgres::Connection& connection) {
+  HW_ASSIGN(const postgres::Rows recovery, connection.query("SELECT pg_is_in_recovery()"));
+  if (!recovery.flag(0, 0)) return capture::ReplicaStatus();
+  HW_ASSIGN(const postgres::Rows rows,
+            connection.query("SELECT EXISTS (SELECT FROM pg_stat_wal_receiver) AND NOT pg_is_wal_replay_paused(), "
+                             "pg_last_wal_replay_lsn() >= pg_last_wal_receive_lsn(), "
+                             "(extract(epoch FROM now() - pg_last_xact_replay_timestamp()) * 1000)::bigint"));
+  capture::ReplicaStatus status{.is_replica = true, .is_running = rows.flag(0, 0)};
+  if (!rows.is_null(0, 2)) status.lag_ms = std::max<std::int64_t>(0, rows.integer(0, 2));
+  if (status.is_running && rows.flag(0, 1)) status.lag_ms = 0;
+  return status;
+}
+
 TaskResult<Lsn> LogEnd::read(postgres::Connection& connection) {
   HW_ASSIGN(const postgres::Rows rows,
             connection.query(fmt::format(

@@ -6,6 +6,7 @@
 #include <optional>
 #include <string_view>
 
+#include "connect/connectors/capture/server_probe.h"
 #include "connect/connectors/postgres/client/connection.h"
 #include "connect/connectors/postgres/source/pgoutput.h"
 
@@ -17,6 +18,9 @@ inline constexpr std::string_view visible_end_expression =
 
 // Whether no crash can undo what precedes `end`. A standby has replayed only what its primary had flushed.
 TaskResult<bool> is_flushed(postgres::Connection& connection, Lsn end);
+
+// How far the log of a standby is behind that of its primary.
+TaskResult<capture::ReplicaStatus> read_standby_status(postgres::Connection& connection);
 
 // Of one server.
 class LogEnd {

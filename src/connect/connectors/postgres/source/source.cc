@@ -12,7 +12,7 @@
 #include "connect/connectors/capture/remedies.h"
 #include "connect/connectors/capture/signal_topic.h"
 #include "connect/connectors/postgres/source/change_stream.h"
-#include "connect/connectors/postgres/source/collations.h"
+#include "connect/connectors/postgres/source/log_end.h"
 #include "connect/connectors/postgres/source/obstacles.h"
 #include "connect/connectors/postgres/source/slot_owner.h"
 #include "connect/connectors/postgres/source/snapshot.h"
@@ -61,7 +61,7 @@ class ChangeSource final : public CaptureTask {
       HW_ASSIGN(options_.reader_name, reader_name_of(options_, context_));
     }
     HW_ASSIGN(Replication replication, open_own_slot(connection, stored, options_, context_));
-    collations_ = read_collations(connection, options_).value_or(cdc::Collations());
+    probe_.start(connection);
     // An edited offset may be of a server with other ids.
     if (stored && stored->last) {
       watch_.load(offset);
@@ -112,6 +112,7 @@ class ChangeSource final : public CaptureTask {
   }
 
   TaskResult<> poll(SourceBatch& batch) override {
+    is_at_boundary_ = false;
     if (first_offset_) {
       batch.offsets.push_back({partition_, *std::exchange(first_offset_, std::nullopt)});
       batch.ends_transaction = true;
@@ -144,14 +145,19 @@ class ChangeSource final : public CaptureTask {
     gaps_.on_unsent(table, problem, offsets);
   }
 
+  bool states_boundaries() const override { return options_.streams(); }
+  void on_request(std::int64_t number) override { probe_.on_request(number); }
+
   CaptureProgress progress() const override {
     if (!options_.streams()) return {snapshot_.has_value(), monotonic_ms()};
-    return {snapshot_.has_value(), stream_ ? stream_->current_ms() : std::nullopt,
-            capture::tables_without_rows(incremental_.queue()), watch_.tables()};
+    CaptureProgress progress{snapshot_.has_value(), stream_ ? stream_->current_ms() : std::nullopt,
+                             capture::tables_without_rows(incremental_.queue()), watch_.tables()};
+    if (is_at_boundary_ && stream_ && progress.tables) progress.boundary = format_lsn(stream_->position().lsn);
+    probe_.add_to(progress);
+    return progress;
   }
   std::vector<cdc::Gap> gaps() const override { return gaps_.unaccepted(); }
   std::string topic_of(const std::string& table) const override { return options_.topic_of(table); }
-  cdc::Collations collations() const override { return collations_; }
 
   TaskResult<> committed(std::span<const SourceOffset> offsets) override {
     const auto own = std::ranges::find_if(offsets, [](const auto& one) { return one.partition.contains("server"); });
@@ -248,6 +254,7 @@ class ChangeSource final : public CaptureTask {
   TaskResult<> begin_stream(Replication replication) {
     HW_ASSIGN(stream_, ChangeStream::start(std::move(replication), position_, incremental_, options_, gaps_, context_));
     polled_at_ = Clock::now();
+    probe_.on_new_stream();
     return {};
   }
 
@@ -276,6 +283,8 @@ class ChangeSource final : public CaptureTask {
       HW_TRY(heartbeats_.beat(options_, batch.records, [this] { return open_database(options_, context_); }));
       due = std::min({due, watch_.due(), machine.due(), options_.heartbeat_topic.empty() ? due : heartbeats_.due});
       if (signal_topic_ && signal_topic_->has_more()) due = {};
+      probe_.advance([this](Lsn end) { return stream_->position().lsn >= end; });
+      is_at_boundary_ = stream_->is_past_repeats() && !incremental_.is_ahead();
     }
     machine.on_batch(batch.records);
     // Within a transaction, an offset would open a Kafka transaction that nothing ends.
@@ -324,7 +333,11 @@ class ChangeSource final : public CaptureTask {
   std::optional<Snapshot> snapshot_;  // at most one of these two exists
   std::optional<ChangeStream> stream_;
   Clock::time_point polled_at_;
-  cdc::Collations collations_;
+  bool is_at_boundary_ = false;  // after the last poll
+  capture::ServerProbe<postgres::Connection, Lsn> probe_{
+      {[this] { return open_database(options_, context_); },
+       [end = LogEnd()](postgres::Connection& connection) mutable { return end.read(connection); },
+       read_standby_status}};
   capture::Heartbeats<postgres::Connection> heartbeats_;
 };
 
