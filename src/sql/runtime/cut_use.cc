@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "sql/plan/step_order.h"
+#include "sql/runtime/capture_watch.h"
 #include "sql/runtime/query_supervisor.h"
 #include "streams/operators/topics.h"
 #include "streams/runtime/settings.h"
@@ -14,7 +16,14 @@ CutUse cut_use_of(const ServerSettings& settings, const PersistentQuery& query) 
   if (!read || !read->is_exactly_once) return CutUse::never;
   const SqlResult<Topology> topology = persistent_topology(*query.plan, *query.target, {settings.registry});
   if (!topology || !streams::can_follow_cuts(topology->graph)) return CutUse::never;
-  return read->order_timeout_ms == 0 ? CutUse::always : CutUse::without_writers;
+  const Plan& plan = *query.plan;
+  const auto reads_capture = [](const AliasedSource& it) { return is_captured(*it.source); };
+  if (read->order_timeout_ms == 0) return CutUse::always;
+  // The partitions of plain topics are not cut at one moment, so a later cut may have a record with an earlier time.
+  const bool keeps_order = needs_order(plan) || plan.analysis.kind == SourceKind::table;
+  if (plan.rules.is_view && keeps_order && !std::ranges::all_of(plan.analysis.sources, reads_capture))
+    return CutUse::never;
+  return CutUse::without_writers;
 }
 
 bool follows_cuts(CutUse use, const streams::Writers& writers) {

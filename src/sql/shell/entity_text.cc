@@ -203,6 +203,7 @@ std::string query_text(const Json& query) {
                        {"Condition", "condition"},
                        {"Rules", "rules"},
                        {"Guarantee", "processingGuarantee"},
+                       {"Consistency", "consistency"},
                        {"Late records", "lateRecords"},
                        {"Out of order", "outOfOrderRecords"},
                        {"Outliers", "outlierRecords"},

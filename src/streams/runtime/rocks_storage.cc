@@ -8,10 +8,12 @@
 #include <rocksdb/table.h>
 #include <sys/resource.h>
 
+#include <algorithm>
 #include <atomic>
 #include <filesystem>
 #include <map>
 #include <mutex>
+#include <ranges>
 #include <system_error>
 #include <utility>
 
@@ -22,6 +24,13 @@ namespace highwater::streams {
 namespace {
 
 constexpr std::string_view identity_key = "identity";
+
+bool has_words_of(const std::string& text, const std::string& part) {
+  const std::string padded = " " + text + " ";
+  return std::ranges::all_of(std::views::split(part, ' '), [&](const auto& word) {
+    return padded.contains(" " + std::string(word.begin(), word.end()) + " ");
+  });
+}
 
 // Lets Bloom filters answer whether a key has any slot.
 class KeyWithoutSlot final : public rocksdb::SliceTransform {
@@ -115,7 +124,10 @@ class RocksStorage final : public DiskStorage {
     std::string identity;
     const Result<bool> found = get(identity_key, identity);
     if (!found && !is_invalid_) return std::unexpected(found.error());
-    return identity == identity_ ? Result<void>() : wipe();
+    if (identity == identity_) return {};
+    if (identity.empty() || !has_words_of(identity_, identity)) return wipe();
+    stage(identity_key, identity_);  // stores were added, and begin empty
+    return {};
   }
 
   Result<bool> get(std::string_view key, std::string& value) override {

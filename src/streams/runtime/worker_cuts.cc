@@ -180,6 +180,7 @@ void Worker::ask_for_cuts() {
   for (const auto& [partition, entry] : active_inputs_) {
     TaskInput& input = *entry.second;
     const StageCut& stage = parts_.at(entry.first->shared->task->options().subtopology).cut;
+    const std::int64_t stir_at = std::exchange(input.stir_at, 0);
     if (stage.epoch < 0 || input.is_internal || input.available <= std::max({input.end, input.fetched, input.observed}))
       continue;
     if (stage.reads_source(input)) {
@@ -188,7 +189,7 @@ void Worker::ask_for_cuts() {
     }
     // The writer reports its own records, but not those of other producers.
     if (stage.phase != StageCut::Phase::idle || is_held()) continue;
-    if (input.stir_at <= stage.changed_at + stir_delay_ms / 2) input.stir_at = now + stir_delay_ms;
+    input.stir_at = std::max(stir_at > 0 ? stir_at : now + stir_delay_ms, stage.changed_at + stir_delay_ms);
     run_again_in(input.stir_at - now);
     if (now < input.stir_at) continue;
     input.observed = input.available;

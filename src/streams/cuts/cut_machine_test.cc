@@ -1,0 +1,96 @@
+// Seeded histories of the cut machine. HIGHWATER_HISTORIES sets their number.
+#include <doctest/doctest.h>
+
+#include <cstdlib>
+
+#include "streams/cuts/test_history.h"
+
+namespace highwater::streams::test_cuts {
+namespace {
+
+std::uint64_t cut_history_count() {
+  const char* count = std::getenv("HIGHWATER_HISTORIES");
+  return count != nullptr ? std::strtoull(count, nullptr, 10) : 100;
+}
+
+TEST_CASE("every read and every written row is a committed state, through crashes, repeats and rebalances") {
+  std::uint64_t answers = 0;
+  for (std::uint64_t seed = 0; seed < cut_history_count(); ++seed) {
+    CAPTURE(seed);
+    CutHistory history(seed, Faults::all);
+    history.run(2'000);
+    history.settle();
+    REQUIRE(history.violation == "");
+    answers += static_cast<std::uint64_t>(history.answers);
+  }
+  CHECK(answers > 50 * cut_history_count());
+}
+
+TEST_CASE("views of different speeds keep sharing recent cuts under load, beside a paused view") {
+  const std::vector<ResultId> results{{"left"}, {"right"}, {"both"}, {"top"}};
+  for (std::uint64_t seed = 0; seed < cut_history_count() / 10; ++seed) {
+    CAPTURE(seed);
+    CutHistory history(seed, Faults::none);
+    for (int round = 0; round < 3; ++round) {
+      history.run(3'000);
+      CHECK(history.age_of(results) < 1'500);
+    }
+    history.settle();
+    REQUIRE(history.violation == "");
+  }
+}
+
+TEST_CASE("the histories find planted bugs") {
+  for (const Bug bug : {Bug::states_repeats, Bug::takes_early_order, Bug::reads_newest_stop, Bug::keeps_no_results}) {
+    CAPTURE(static_cast<int>(bug));
+    std::string violation;
+    for (std::uint64_t seed = 0; seed < 1'000 && violation.empty(); ++seed) {
+      CutHistory history(seed, Faults::all, bug);
+      history.run(2'000);
+      violation = history.violation;
+    }
+    CHECK(violation != "");
+  }
+}
+
+TEST_CASE("a stage whose input does not change gets no order, and stays current") {
+  using enum CutReport::Kind;
+  CutMachine machine;
+  machine.apply({.kind = reset, .time = 1}, 0);
+  const auto apply = [&](CutReport report) {
+    report.epoch = machine.epoch();
+    return machine.apply(report, 0);
+  };
+  const StageId idle{"idle"};
+  apply({.ends = {{"quiet", {"id", {3}}}}});
+  apply({.kind = join, .stage = idle, .tasks = {0}, .shape = {1, 0, true, {{"quiet", ""}}}});
+  REQUIRE(machine.order_of(idle));
+  const Cut stop = machine.order_of(idle)->cut;
+  apply({.kind = finish, .stage = idle, .tasks = {0}, .cut = stop});
+  for (std::int64_t end = 1; end < 1'000; ++end) CHECK(apply({.ends = {{"busy", {"id", {end}}}}}).empty());
+  const SharedCut shared = machine.newest_shared(std::array{ResultId{"idle"}}).value_or(SharedCut());
+  CHECK(shared.number == machine.newest().number);
+  CHECK(shared.stops == std::vector{stop.number});
+  CHECK(shared.outdated_at == max_time);
+}
+
+TEST_CASE("a report that is cut off or damaged is refused or harmless") {
+  const CutReport report{.kind = CutReport::Kind::join,
+                         .stage = {"view", 1},
+                         .tasks = {0},
+                         .shape = {1, 0, true, {{"in", ""}}, {"out"}},
+                         .ends = {{"in", {"id", {1, 2}}}}};
+  const std::string bytes = report.encode();
+  for (std::size_t at = 0; at < bytes.size(); ++at) {
+    CHECK(!CutReport::decode(bytes.substr(0, at)));
+    std::string damaged = bytes;
+    damaged[at] = '\x7f';
+    CutMachine machine;
+    machine.apply({.kind = CutReport::Kind::reset}, 0);
+    machine.apply(CutReport::decode(damaged).value_or(report), 1);
+    CHECK(machine.broken_invariant() == "");
+  }
+}
+
+}  // namespace
+}  // namespace highwater::streams::test_cuts
