@@ -42,7 +42,8 @@ highwater_module(sql/server COLD
   HOT_FILES inserts object_splitter print result_writer streamed_results
   ADMIN_FILES assertions connectors definition_.* descriptions headless listings owner_routes queries_file topic_uses)
 highwater_module(sql/testing ADMIN
-  DEPS common/foundation/crypto common/foundation/json sql/catalog sql/engine sql/execution sql/formats sql/syntax streams/driver
+  DEPS common/foundation/crypto common/foundation/json serde/datetime sql/catalog sql/engine sql/execution sql/formats sql/plan sql/syntax
+    streams/driver
   LIBRARIES PkgConfig::RE2
   TEST_DEPS sql/expression sql/functions sql/migration sql/types)
 highwater_module(sql/shell ADMIN

@@ -158,6 +158,7 @@ class RelationalBuilder final : public StepBuilder {
   StepOutput add(const TimeFilterStep& it, const Step& step) const {
     return {add_time_filter(it, rows(step), operators())};
   }
+  StepOutput add(const ClockStep& it, const Step& step) const { return {add_clock(it, rows(step), operators())}; }
   StepOutput add(const ExplodeStep& it, const Step& step) const { return {add_explode(it, rows(step), operators())}; }
   StepOutput add(const IdentityStep& it, const Step& step) const { return {add_identity(it, rows(step), operators())}; }
   StepOutput add(const LatestStep& it, const Step& step) const { return {add_latest(it, rows(step), operators())}; }

@@ -54,6 +54,7 @@ streams::NodeId add_rank(const RankStep& step, const StepInput& input, const Ope
 streams::NodeId add_changing_over(const OverStep& step, const StepInput& input, const OperatorContext& context);
 streams::NodeId add_stream_over(const OverStep& step, const StepInput& input, const OperatorContext& context);
 streams::NodeId add_time_filter(const TimeFilterStep& step, const StepInput& input, const OperatorContext& context);
+streams::NodeId add_clock(const ClockStep& step, const StepInput& input, const OperatorContext& context);
 streams::NodeId add_windows(const WindowsStep& step, const StepInput& input, const OperatorContext& context);
 streams::NodeId add_explode(const ExplodeStep& step, const StepInput& input, const OperatorContext& context);
 streams::NodeId add_union(std::span<const StepInput> inputs, streams::Graph& graph);

@@ -1,19 +1,15 @@
 // A comparison with the current time. A row has a timer for the next moment at which it appears or leaves, and none
 // if there is no such moment.
 #include <algorithm>
-#include <chrono>
 #include <cmath>
 
-#include "sql/execution/keyed_state.h"
+#include "sql/execution/clock_timers.h"
 #include "sql/execution/relational_operators.h"
 #include "sql/execution/row_functions.h"
-#include "sql/execution/timer_queue.h"
-#include "sql/formats/internal_format.h"
 
 namespace highwater::sql {
 namespace {
 
-constexpr streams::Milliseconds clock_interval{250};
 constexpr std::int64_t never = std::int64_t{1} << 62;
 
 class TimeFilterOperator {
@@ -21,22 +17,16 @@ class TimeFilterOperator {
   TimeFilterOperator(streams::ProcessorContext& context, const TimeFilterStep& step, const StepInput& input,
                      const ProcessingLog& log)
       : context_(context),
-        state_(context, step.store, std::nullopt),
-        timers_(context, step.store),
+        timers_(context, step.store, {input.width, input.width},
+                [this](std::int64_t time, const Row& row, std::int64_t copies) { fire(time, row, copies); }),
         times_(step.times, input.changes ? for_added_rows(log) : log),
         retracted_times_(step.times, for_retracted_rows(log)),
         bounds_(step.bounds),
-        input_(input) {
-    state_.open({});
-    std::string_view stored = state_.get({});
-    saved_clock_ = clock_ = take_number(stored);
-    context.schedule(clock_interval, streams::Clock::wall_clock, [this](std::int64_t now) { advance(now); });
-  }
+        input_(input) {}
 
   void process(const RowChange& change) {
     if (change.new_row == nullptr && !input_.changes) return context_.drop(streams::DropCause::null_value);
-    advance(std::chrono::system_clock::now().time_since_epoch() / std::chrono::milliseconds(1));
-    save_clock();
+    timers_.prepare();
     const Row* before = input_.changes && update(change.old_row, -1) ? change.old_row : nullptr;
     const Row* after = update(change.new_row, 1) ? change.new_row : nullptr;
     if (before != nullptr || after != nullptr) forward(context_, change.replacing(before, after));
@@ -66,62 +56,38 @@ class TimeFilterOperator {
   // Adds or removes copies of a row. Returns whether it is in the result now.
   bool update(const Row* row, std::int64_t count) {
     if (row == nullptr) return false;
-    const auto [start, end] = lifetime_of((count < 0 ? retracted_times_ : times_)(*row));
-    if (end <= std::max(start, clock_)) return false;
-    const bool is_present = start <= clock_;
-    const std::int64_t next = is_present ? end : start;
-    return (next == never || count_copies(next, *row, count)) && is_present;
-  }
-
-  // Returns false if there is no copy to remove, as for a repeat after a crash without transactions.
-  bool count_copies(std::int64_t time, const Row& row, std::int64_t count) {
-    bytes_.clear();
-    encode_internal(row, bytes_);
-    name_.clear();
-    append_digest(name_, bytes_);
-    std::string_view stored = timers_.get(time, name_);
-    const std::int64_t copies = take_number(stored) + count;
-    value_.clear();
-    if (copies > 0) {
-      append_number(value_, copies);
-      value_ += bytes_;
+    const Lifetime lifetime = lifetime_of((count < 0 ? retracted_times_ : times_)(*row));
+    std::int64_t now = timers_.now();
+    if (timers_.may_be_overdue()) {
+      // A copy must be where the others are.
+      timers_.open(*row);
+      for (const std::int64_t time : {lifetime.start, lifetime.end})
+        if (time <= now && timers_.has_timer(time)) now = time - 1;
     }
-    timers_.put(time, name_, value_);
-    return copies >= 0;
+    return place(*row, lifetime, count, now);
   }
 
-  void advance(std::int64_t now) {
-    if (now <= clock_) return;
-    clock_ = now;
-    timers_.fire(now, [this](std::int64_t time, std::string_view, std::string_view value) {
-      save_clock();
-      const std::int64_t copies = take_number(value);
-      const Row* row = &state_.decode(value, input_.width, row_);
-      const bool appears = time == lifetime_of(times_(*row)).start;
-      if (appears && !update(row, copies)) return;
-      for (std::int64_t copy = 0; copy < copies; ++copy)
-        forward(context_, {.old_row = appears ? nullptr : row, .new_row = appears ? row : nullptr, .timestamp = time});
-    });
+  bool place(const Row& row, const Lifetime& lifetime, std::int64_t count, std::int64_t now) {
+    if (lifetime.end <= std::max(lifetime.start, now)) return false;
+    const bool is_present = lifetime.start <= now;
+    const std::int64_t next = is_present ? lifetime.end : lifetime.start;
+    if (next == never) return is_present;
+    timers_.open(row);
+    return timers_.add_copies(next, count) >= 0 && is_present;
   }
 
-  // Which rows are present follows from the clock, so a task must not go on with an earlier one on another server.
-  void save_clock() {
-    if (std::exchange(saved_clock_, clock_) == clock_) return;
-    value_.clear();
-    append_number(value_, clock_);
-    state_.put({}, value_);
+  void fire(std::int64_t time, const Row& row, std::int64_t copies) {
+    const Lifetime lifetime = lifetime_of(times_(row));
+    const bool appears = time == lifetime.start;
+    if (appears && !place(row, lifetime, copies, timers_.now())) return;
+    timers_.emit({.old_row = appears ? nullptr : &row, .new_row = appears ? &row : nullptr, .timestamp = time}, copies);
   }
 
   streams::ProcessorContext& context_;
-  KeyedState state_;
-  TimerQueue timers_;
+  ClockTimers timers_;
   RowProjector times_, retracted_times_;
   std::vector<ClockBound> bounds_;
   StepInput input_;
-  std::int64_t clock_ = 0;  // all timers up to it have fired
-  std::int64_t saved_clock_ = 0;
-  Row row_;
-  std::string bytes_, name_, value_;
 };
 
 }  // namespace

@@ -12,6 +12,7 @@ namespace {
 
 // No key of a KeyedState begins with it.
 constexpr char timer_tag = '\xfe';
+constexpr std::string_view after_all_timers = "\xfe\xff";
 constexpr std::size_t timer_prefix_size = 10;
 constexpr std::size_t timers_per_scan = 256;
 // A sweep of a key with steady input is worth its cost only after this part of the time to live.
@@ -38,27 +39,43 @@ std::string_view TimerQueue::get(std::int64_t time, std::string_view name) {
 void TimerQueue::put(std::int64_t time, std::string_view name, std::string_view value) {
   const std::string_view key = key_of(time, name);
   store_.put(&key, value.empty() ? nullptr : &value);
-  if (!value.empty()) earliest_ = std::min(earliest_, time);
+  if (!value.empty() && key <= first_) set_first(key);
+  if (value.empty() && key == first_) is_exact_ = false;
 }
 
-void TimerQueue::fire(std::int64_t now, const Visitor& visit) {
+void TimerQueue::set_first(std::string_view key) {
+  first_ = key;
+  earliest_ = key == after_all_timers ? std::numeric_limits<std::int64_t>::max() : time_of_timer(key);
+  is_exact_ = true;
+}
+
+std::vector<std::pair<std::string, std::string>> TimerQueue::take_due(std::int64_t now) {
+  const std::string from = first_;
+  const std::string_view first = from;
+  std::vector<std::pair<std::string, std::string>> due;
+  set_first(after_all_timers);
+  store_.scan(&first, &after_all_timers, [&](const streams::Event& entry) {
+    const bool is_taken = time_of_timer(text_at(entry.key)) <= now && due.size() < timers_per_scan;
+    if (is_taken) {
+      due.emplace_back(text_at(entry.key), text_at(entry.value));
+    } else {
+      set_first(text_at(entry.key));
+    }
+    return is_taken;
+  });
+  return due;
+}
+
+std::int64_t TimerQueue::earliest() {
+  if (!is_exact_) take_due(-1);
+  return earliest_;
+}
+
+void TimerQueue::fire(std::int64_t now, const Visitor& visit, const std::function<bool()>& may_go_on) {
   while (earliest_ <= now) {
-    const std::string from(key_of(earliest_, {}));
-    const std::string_view first = from, last = "\xfe\xff";
-    std::vector<std::pair<std::string, std::string>> due;
-    earliest_ = std::numeric_limits<std::int64_t>::max();
-    store_.scan(&first, &last, [&](const streams::Event& entry) {
-      const std::int64_t time = time_of_timer(text_at(entry.key));
-      const bool is_taken = time <= now && due.size() < timers_per_scan;
-      if (is_taken) {
-        due.emplace_back(text_at(entry.key), text_at(entry.value));
-      } else {
-        earliest_ = time;
-      }
-      return is_taken;
-    });
-    for (const auto& [text, value] : due) {
+    for (const auto& [text, value] : take_due(now)) {
       const std::string_view key = text;
+      if (may_go_on && !may_go_on()) return set_first(key);
       store_.put(&key, nullptr);
       visit(time_of_timer(key), key.substr(timer_prefix_size), value);
     }

@@ -5,6 +5,8 @@
 #include <functional>
 #include <string>
 #include <string_view>
+#include <utility>
+#include <vector>
 
 #include "sql/formats/row.h"
 #include "sql/plan/relational_steps.h"
@@ -20,14 +22,24 @@ class TimerQueue {
   // As in KeyedState, an empty value is a missing one. Times are not negative.
   std::string_view get(std::int64_t time, std::string_view name);
   void put(std::int64_t time, std::string_view name, std::string_view value);
-  // Removes and visits the timers up to `now`. The visitor may set later ones.
-  void fire(std::int64_t now, const Visitor& visit);
+  // Removes and visits the timers up to `now`, while `may_go_on`. The visitor may set later ones.
+  void fire(std::int64_t now, const Visitor& visit, const std::function<bool()>& may_go_on = {});
+  // The largest number if there is no timer.
+  std::int64_t earliest();
+  // No timer is earlier. It reads nothing, and is exact after fire().
+  std::int64_t lower_bound() const { return earliest_; }
 
  private:
   std::string_view key_of(std::int64_t time, std::string_view name);
+  // The keys and values of the first timers up to `now`. The one after them then counts as the first.
+  std::vector<std::pair<std::string, std::string>> take_due(std::int64_t now);
+  void set_first(std::string_view key);
 
   streams::StateStore& store_;
-  std::int64_t earliest_ = 0;  // no timer is earlier
+  // No timer has a lower key or time. Scans begin here, since they are slow over deleted entries.
+  std::string first_ = "\xfe";
+  std::int64_t earliest_ = 0;
+  bool is_exact_ = false;
   std::string key_;
 };
 

@@ -497,6 +497,8 @@ class Binder {
       return bind_function(*make_call("NOW", {}, expr.position));
     if (expr.kind == ExprKind::column && expr.qualifier.empty() && expr.text == "CURRENT_DATE")
       return bind_function(*make_call("DATE", {make_call("NOW", {})}, expr.position));
+    if (expr.kind == ExprKind::column && expr.qualifier.empty() && expr.text == "LOCALTIMESTAMP")
+      return bind(*cast_by_name(make_call("NOW", {}, expr.position), "TIMESTAMP"));
     if (const Expr* months = rules_.calendar_intervals ? nullptr : months_in(expr))
       return bind_with_months(expr, *months);
     const bool has_subject = expr.kind == ExprKind::between || expr.kind == ExprKind::simple_case;

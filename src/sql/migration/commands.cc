@@ -37,6 +37,7 @@ StateLayout layout_written_in(EarlierFormat format, const Json& source) {
           .lacks_time_bounds = format <= release_1_0,
           .has_lookup_joins = format <= release_1_0,
           .has_all_versions = format <= release_1_0,
+          .lacks_clock_steps = true,
           .lacks_null_groups = format <= release_1_0,
           .has_utf16_order = true,
           .has_expiring_windows = format <= release_1_1,

@@ -78,7 +78,7 @@ bool confines_changes(const Node& node) {
   if (!node.changes) return true;
   if (const auto* rank = operation_of<Node::Rank>(node)) return rank->expiry.has_value();
   if (const auto* over = operation_of<Node::Over>(node)) return over->expiry.has_value();
-  return operation_of<Node::TimeFilter>(node) == nullptr;
+  return operation_of<Node::TimeFilter>(node) == nullptr && operation_of<Node::Clock>(node) == nullptr;
 }
 
 // A comparison as `right time - left time + constant` against 0.

@@ -5,7 +5,6 @@
 #include <algorithm>
 
 #include "sql/plan/subquery_order.h"
-#include "sql/syntax/interval_text.h"
 
 namespace highwater::sql {
 namespace {
@@ -131,14 +130,6 @@ bool reads_unused_order(const Query& query, const Rules& rules) {
   });
 }
 
-bool compares_clock_with_months(const Query& query) {
-  const auto is_clock = [](const Expr& it) { return it.text == "NOW" || it.text == "CURRENT_TIMESTAMP"; };
-  for (const ExprPtr& clause : {query.where, query.having})
-    for (const ExprPtr& term : and_terms(clause))
-      if (!find_all({term}, is_clock).empty() && !find_all({term}, is_interval_of_months).empty()) return true;
-  return std::ranges::any_of(inputs_of(query), [](const Query* input) { return compares_clock_with_months(*input); });
-}
-
 }  // namespace
 
 std::vector<std::string> Plan::warnings() const {
@@ -154,11 +145,6 @@ std::vector<std::string> Plan::warnings() const {
     texts.emplace_back(
         "ORDER BY without LIMIT has no effect here, because rows are written as they arrive. To read them in order, "
         "put ORDER BY into a pull query.");
-  if (rules.is_view && compares_clock_with_months(analysis.query))
-    texts.emplace_back(
-        "In a comparison with the current time, an interval of months is applied to the row's time instead of the "
-        "current time, so near the end of a month, a row may enter or leave the view up to three days earlier or later "
-        "than in PostgreSQL. For an exact bound, use days.");
   return texts;
 }
 

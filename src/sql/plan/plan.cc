@@ -32,10 +32,10 @@ bool has_step(const Plan& plan, const Test& test) {
 }  // namespace
 
 std::string_view Step::name() const {
-  constexpr std::string_view names[] = {"SOURCE",   "REKEY",     "REPARTITION", "TABLE",   "JOIN",    "FILTER",
-                                        "FLAT_MAP", "AGGREGATE", "PROJECT",     "TABLE",   "ROWTIME", "EXCHANGE",
-                                        "LATEST",   "JOIN",      "AGGREGATE",   "RANK",    "RESULT",  "OVER",
-                                        "WINDOWS",  "UNION",     "TIME_FILTER", "IDENTITY"};
+  constexpr std::string_view names[] = {"SOURCE",   "REKEY",     "REPARTITION", "TABLE",    "JOIN",    "FILTER",
+                                        "FLAT_MAP", "AGGREGATE", "PROJECT",     "TABLE",    "ROWTIME", "EXCHANGE",
+                                        "LATEST",   "JOIN",      "AGGREGATE",   "RANK",     "RESULT",  "OVER",
+                                        "WINDOWS",  "UNION",     "TIME_FILTER", "IDENTITY", "CLOCK"};
   static_assert(std::size(names) == std::variant_size_v<Operation>);
   return names[operation.index()];
 }
@@ -52,7 +52,7 @@ bool Plan::is_stateless() const {
 bool Plan::aggregates_table() const {
   if (!is_relational) return analysis.sources[0].source->kind == SourceKind::table && !analysis.query.group_by.empty();
   return std::ranges::any_of(
-      steps, [](const Step& step) { return step.changes && is_any<ExchangeStep, TimeFilterStep>(step); });
+      steps, [](const Step& step) { return step.changes && is_any<ExchangeStep, TimeFilterStep, ClockStep>(step); });
 }
 
 bool Plan::uses_stream_time() const {

@@ -94,7 +94,7 @@ struct Step {
   using Operation =
       std::variant<ReadStep, RekeyStep, RepartitionStep, TableStep, JoinStep, FilterStep, ExplodeStep, AggregateStep,
                    ProjectStep, ChangesStep, RowtimeStep, ExchangeStep, LatestStep, RowJoinStep, GroupStep, RankStep,
-                   ResultStep, OverStep, WindowsStep, UnionStep, TimeFilterStep, IdentityStep>;
+                   ResultStep, OverStep, WindowsStep, UnionStep, TimeFilterStep, IdentityStep, ClockStep>;
 
   Operation operation;
   std::vector<std::size_t> inputs;

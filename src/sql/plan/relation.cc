@@ -164,15 +164,11 @@ const RowKey* RelationNode::key_within(const Exprs& expressions) const {
 
 SqlResult<BoundExpr> RelationContext::bind(const ExprPtr& expr, const RelationNode& input) const {
   HW_ASSIGN(BoundExpr bound, bind_expression(*expr, scope(input.row)));
+  if (const ExprPtr clock = values_follow_clock(input, *this) ? first_clock_call(expr, input.row, catalog) : nullptr)
+    return invalid("The current time cannot be used here. Compute this value in a subquery in the FROM clause.",
+                   clock->position);
   const Expr* call = input.changes && !rules.keeps_record_keys ? varying_call(*expr, input, catalog) : nullptr;
   if (call == nullptr) return bound;
-  if (call->text == "NOW")
-    return invalid(
-        "NOW cannot be used on a table here, nor can CURRENT_DATE or AGE of one time, because a stored row is not "
-        "computed again as time passes. "
-        "Select the column, and compute this when you read the result. In WHERE, compare a value with the clock alone, "
-        "as in born + INTERVAL '18 years' > CURRENT_DATE.",
-        call->position);
   return invalid(fmt::format("{} cannot be used on a table here, because its result can differ between calls, and a "
                              "changed row must be retracted with its original values.",
                              call->text),
@@ -311,6 +307,15 @@ SqlResult<RelationPtr> filter_relation(RelationPtr input, const Exprs& terms, st
   Exprs rest = terms;
   if (!context.rules.keeps_record_keys) {
     HW_ASSIGN(input, time_filter_relation(input, rest, context));
+  }
+  const auto is_timeless = [&](const ExprPtr& term) { return !reads_clock(term, context.catalog); };
+  if (conditions_follow_clock(*input, context) && !std::ranges::all_of(rest, is_timeless)) {
+    // The other terms come first, so that fewer rows are stored.
+    Exprs others;
+    std::ranges::copy_if(rest, std::back_inserter(others), is_timeless);
+    std::erase_if(rest, is_timeless);
+    HW_ASSIGN(input, filter_relation(input, others, clause, context));
+    HW_ASSIGN(input, clock_relation(input, rest, context));
   }
   const ExprPtr condition = conjunction(rest);
   if (!condition) return input;

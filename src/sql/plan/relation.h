@@ -43,6 +43,14 @@ struct RowWindow {
   KeyExpressions key() const;
 };
 
+// An expression over a row and a tried time, whose value moves in one direction as that time advances. Calendar
+// arithmetic can set it back, but only where one of `jumps` changes, and it has made up for that after `slack`.
+struct ClockProbe {
+  ExprPtr value;
+  Exprs jumps = {};        // each may rely on those before it not to change
+  std::int64_t slack = 0;  // in milliseconds
+};
+
 struct RelationNode;
 using RelationPtr = std::shared_ptr<const RelationNode>;
 
@@ -124,6 +132,10 @@ struct RelationNode {
     Exprs times;  // in milliseconds, one for each bound
     std::vector<ClockBound> bounds;
   };
+  // Appends the current time, which is exact only as far as the probes can tell.
+  struct Clock {
+    std::vector<ClockProbe> probes;
+  };
   // The row has some expressions over the input, and then a generated key.
   struct Identity {};
 
@@ -148,7 +160,7 @@ struct RelationNode {
   };
 
   std::variant<OneRow, Read, Filter, Project, Explode, Rekey, Sort, Join, Group, Rank, Over, Windows, Union, TimeFilter,
-               Identity, Apply, Iteration, Recursion>
+               Clock, Identity, Apply, Iteration, Recursion>
       operation;
   std::vector<RelationPtr> inputs;
   Layout row;
@@ -182,7 +194,7 @@ struct RelationContext {
   // Whether the result has the columns that PostgreSQL gives a view. See Source::shown.
   bool has_postgres_columns() const { return sink != nullptr && sink->is_view && sink->shown; }
   Scope scope(const Layout& row) const;
-  // Also refuses functions such as RANDOM on rows that change.
+  // Also refuses functions such as RANDOM on rows that change, and a clock that clock_relation() has not replaced.
   SqlResult<BoundExpr> bind(const ExprPtr& expr, const RelationNode& input) const;
 };
 

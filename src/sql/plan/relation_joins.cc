@@ -101,7 +101,7 @@ class JoinBuilder {
     HW_TRY(unify_types());
     node_.inputs = {left_, right_};
     node_.operation = std::move(join_);
-    return std::make_shared<RelationNode>(std::move(node_));
+    return filter_relation(share(std::move(node_)), afterwards_, "JOIN ON", context_);
   }
 
  private:
@@ -151,19 +151,52 @@ class JoinBuilder {
   SqlResult<void> divide(const Exprs& terms) {
     Exprs of_left;
     Exprs of_right;
+    Exprs timed;
     Exprs rest;
+    const bool follows_clock = conditions_follow_clock(*left_, context_) && conditions_follow_clock(*right_, context_);
     for (const ExprPtr& term : terms) {
       if (!keeps_left() && reads_only(term, *left_)) {
         of_left.push_back(term);
       } else if (!keeps_right() && reads_only(term, *right_)) {
         of_right.push_back(term);
+      } else if (follows_clock && reads_clock(term, context_.catalog)) {
+        timed.push_back(term);
       } else if (!add_equality(term)) {
         rest.push_back(term);
       }
     }
     HW_ASSIGN(left_, filter_relation(left_, of_left, "JOIN ON", context_));
     HW_ASSIGN(right_, filter_relation(right_, of_right, "JOIN ON", context_));
+    for (const ExprPtr& term : timed) HW_TRY(add_timed_term(term, rest));
     join_.condition = conjunction(rest);
+    return {};
+  }
+
+  // An inner join tests its result, unless the term can be part of its key.
+  SqlResult<void> add_timed_term(const ExprPtr& term, Exprs& rest) {
+    const SqlResult<ClockedSides> sides = clock_sides({left_, right_, term}, context_);
+    const auto has_sides = [&](const ExprPtr& first, const ExprPtr& second) {
+      return reads_only(first, *left_) && reads_only(second, *right_);
+    };
+    const bool is_key = term->kind == ExprKind::comparison && term->text == "=" &&
+                        (has_sides(term->args[0], term->args[1]) || has_sides(term->args[1], term->args[0]));
+    if (join_.kind == JoinKind::inner && !(sides && is_key)) {
+      afterwards_.push_back(term);
+      return {};
+    }
+    if (!sides) {
+      RelationNode pairs{.row = left_->row};
+      pairs.row.add(right_->row);
+      Exprs terms{term};
+      HW_TRY(clock_relation(share(std::move(pairs)), terms, context_));
+      return invalid(
+          "In the ON of an outer join, the current time can be compared with the values of one side only. Truncate it, "
+          "as in DATE_TRUNC('minute', NOW()).",
+          term->position);
+    }
+    left_ = sides->left;
+    right_ = sides->right;
+    if (!add_equality(sides->term)) rest.push_back(sides->term);
     return {};
   }
 
@@ -456,6 +489,7 @@ class JoinBuilder {
   const RelationContext& context_;
   RelationNode::Join join_;
   RelationNode node_;
+  Exprs afterwards_;  // terms that are tested on the result
 };
 
 }  // namespace

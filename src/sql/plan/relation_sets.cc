@@ -318,8 +318,10 @@ SqlResult<RelationPtr> one_row_relation(Position at, const RelationContext& cont
 SqlResult<RelationPtr> unnest_relation(const RelationPtr& input, const Relation& unnest,
                                        const RelationContext& context) {
   const Position at = unnest.unnest->position;
-  const Exprs arrays = unnest.unnested_arrays();
-  Exprs columns = input->row.expressions();
+  Exprs arrays = unnest.unnested_arrays();
+  HW_ASSIGN(const RelationPtr rows,
+            values_follow_clock(*input, context) ? clock_relation(input, arrays, context) : input);
+  Exprs columns = rows->row.expressions();
   Exprs names = columns;
   Exprs calls, lengths;
   for (const ExprPtr& array : arrays) {
@@ -334,7 +336,7 @@ SqlResult<RelationPtr> unnest_relation(const RelationPtr& input, const Relation&
     names.push_back(make_column(unnest.alias, unnest.ordinality));
   }
   columns.insert(columns.end(), calls.begin(), calls.end());
-  HW_ASSIGN(const RelationPtr exploded, explode_relation(input, without_repeats(calls), context));
+  HW_ASSIGN(const RelationPtr exploded, explode_relation(rows, without_repeats(calls), context));
   return project_relation(exploded, columns, names, context);
 }
 

@@ -5,6 +5,7 @@
 #include <map>
 #include <utility>
 
+#include "sql/plan/clock_course.h"
 #include "sql/plan/event_time.h"
 #include "sql/types/interval_value.h"
 
@@ -378,6 +379,27 @@ class StepBuilder {
     HW_ASSIGN(step.times, bind_all(filter.times, flow.row));
     flow.changes = true;
     add(flow, std::move(step), to_sql(*filter.condition));
+    return flow;
+  }
+
+  // Nor does this.
+  SqlResult<Flow> build(const RelationNode::Clock& clock, const RelationNode& node, const Exprs& used) {
+    const std::size_t last = node.row.size() - 1;
+    const std::span probes(clock.probes.data(), contains_expr(used, *node.row.expr(last)) ? clock.probes.size() : 0);
+    Exprs values;
+    for (const ClockProbe& probe : probes) values.push_back(probe.value);
+    HW_ASSIGN(Flow flow, build(*node.inputs[0], joined(used, values)));
+    flow.row.add(node.row.expr(last), node.row.type(last));
+    const Layout row = with_tried_time(flow.row);
+    ClockStep step{next_name("clock")};
+    for (const ClockProbe& probe : probes) {
+      ClockTest test{.slack = probe.slack, .is_shared = row.used_by({probe.value}) == std::set{flow.row.size()}};
+      HW_ASSIGN(test.value, bind_expression(*probe.value, context_.scope(row)));
+      HW_ASSIGN(test.jumps, bind_all(probe.jumps, row));
+      step.tests.push_back(std::move(test));
+    }
+    flow.changes = true;
+    add(flow, std::move(step), to_sql(values));
     return flow;
   }
 

@@ -148,6 +148,20 @@ struct TimeFilterStep {
   std::vector<ClockBound> bounds;
 };
 
+// A ClockProbe (relation.h), bound to a row that the present and the tried time follow.
+struct ClockTest {
+  BoundExpr value;
+  BoundExprs jumps;
+  std::int64_t slack = 0;
+  bool is_shared = false;  // it reads only the tried time
+};
+
+// Appends a time at which all tests have the values that they have now, and replaces the row when one changes.
+struct ClockStep {
+  std::string store;
+  std::vector<ClockTest> tests;
+};
+
 // The row is the key, and then a text that tells it from all other rows, also from its copies.
 struct IdentityStep {
   std::string store;

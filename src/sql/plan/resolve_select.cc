@@ -81,6 +81,7 @@ class SelectResolver {
       HW_ASSIGN(*expr, subqueries_.value(*expr));
     }
     HW_TRY(partition());
+    HW_TRY(follow_clock(calls_in(selected(), FunctionKind::table), selected_slots()));
     if (const Exprs calls = calls_in(selected(), FunctionKind::table); !calls.empty()) {
       // PostgreSQL would choose the first row before it calls the function.
       if (!distinct_keys_.empty() && !query_.order_by.empty() && calls_in(distinct_keys_, FunctionKind::table).empty())
@@ -89,7 +90,9 @@ class SelectResolver {
             calls[0]->position);
       HW_ASSIGN(result_, explode_relation(result_, calls, context_));
     }
+    HW_TRY(follow_clock(find_all(selected(), is_over), selected_slots()));
     HW_TRY(over());
+    if (outer_ == nullptr || !outer_->computes_value) HW_TRY(follow_clock(selected(), selected_slots()));
     if (query_.is_distinct) HW_TRY(distinct_keys_.empty() ? distinct() : distinct_on());
     if (sorts()) HW_TRY(is_pull() && correlated_.empty() ? sort() : keep_first_rows());
     return BoundQuery{result_, {.query = query_, .aggregates = aggregates_, .columns = columns_}, context_.rules};
@@ -136,6 +139,12 @@ class SelectResolver {
     for (SortItem& item : order_) slots.push_back(&item.expr);
     for (ExprPtr& key : distinct_keys_) slots.push_back(&key);
     return slots;
+  }
+
+  SqlResult<void> follow_clock(const Exprs& parts, const std::vector<ExprPtr*>& uses) {
+    if (!values_follow_clock(*result_, context_)) return {};
+    HW_ASSIGN(result_, clock_relation(result_, parts, uses, context_));
+    return {};
   }
 
   // The selected expression that has this position or name, or null.
@@ -197,8 +206,8 @@ class SelectResolver {
         column->position);
   }
 
-  // The subqueries in aggregates and keys are joined before the rows are grouped.
-  SqlResult<void> join_grouped_subqueries(std::vector<ExprPtr*> uses) {
+  // What is computed before the rows are grouped: the aggregates and the keys. Adds the latter to `uses`.
+  Exprs grouped_parts(std::vector<ExprPtr*>& uses) {
     Exprs results = selected();
     if (query_.having) results.push_back(query_.having);
     Exprs parts = calls_in(results, FunctionKind::aggregate);
@@ -206,7 +215,16 @@ class SelectResolver {
       parts.push_back(key);
       uses.push_back(&key);
     }
-    for (const ExprPtr& part : parts) {
+    return parts;
+  }
+
+  SqlResult<void> follow_clock_in_groups(std::vector<ExprPtr*> uses) {
+    const Exprs parts = grouped_parts(uses);
+    return follow_clock(parts, uses);
+  }
+
+  SqlResult<void> join_grouped_subqueries(std::vector<ExprPtr*> uses) {
+    for (const ExprPtr& part : grouped_parts(uses)) {
       if (!contains_subquery(part)) continue;
       HW_ASSIGN(const ExprPtr joined, subqueries_.value(part));
       for (ExprPtr* use : uses)
@@ -268,6 +286,7 @@ class SelectResolver {
     uses.insert(uses.begin(), &query_.having);
     HW_TRY(join_grouped_subqueries(uses));
     HW_ASSIGN(result_, lower_group_window(result_, query_, uses, context_));
+    HW_TRY(follow_clock_in_groups(uses));
     for (ExprPtr* expr : uses)
       if (*expr && context_.rules.expressions.is_postgres) *expr = with_counted_keys(*expr);
     Exprs results = selected();

@@ -94,7 +94,8 @@ bool compares_current_time(const Query& query, const Catalog& catalog) {
       const SourcePtr source = catalog.find_source(relation.name);
       return source && source->find(column->text) != nullptr;
     };
-    return (column->text == "CURRENT_TIMESTAMP" || column->text == "CURRENT_DATE") &&
+    return (column->text == "CURRENT_TIMESTAMP" || column->text == "CURRENT_DATE" || column->text == "LOCALTIMESTAMP" ||
+            column->text == "LOCALTIME") &&
            std::ranges::none_of(named_sources(query), has_column);
   };
   return reads_clock(query.where, catalog) || reads_clock(query.having, catalog) ||

@@ -8,6 +8,7 @@
 #include "sql/plan/standard_relations.h"
 #include "sql/syntax/parser.h"
 #include "sql/types/interval_value.h"
+#include "sql/types/planner_casts.h"
 
 namespace highwater::sql {
 namespace {
@@ -67,8 +68,10 @@ ExprPtr respelled_column(const ExprPtr& column, const NameScope& names, const Re
   if (column->qualifier.empty() && column->text == "CURRENT_TIMESTAMP") return make_call("NOW", {}, column->position);
   if (column->qualifier.empty() && column->text == "CURRENT_DATE" && names.count("current_date") == 0)
     return cast_to(make_call("NOW", {}, column->position), TypeKind::date).value_or(column);
-  const ExprPtr stored = in_stored_case(*column, names, context);
-  return stored ? stored : column;
+  if (const ExprPtr stored = in_stored_case(*column, names, context)) return stored;
+  if (column->qualifier.empty() && (column->text == "LOCALTIMESTAMP" || column->text == "LOCALTIME"))
+    return cast_by_name(make_call("NOW", {}, column->position), column->text == "LOCALTIME" ? "TIME" : "TIMESTAMP");
+  return column;
 }
 
 // Equal expressions are computed once, but `a || b` is not CONCAT(a, b), and a day is not always 24 hours. The result

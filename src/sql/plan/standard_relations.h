@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "sql/plan/clock_course.h"
 #include "sql/plan/relation.h"
 
 namespace highwater::sql {
@@ -68,10 +69,24 @@ struct RecursiveName {
 SqlResult<BoundQuery> resolve_recursion(const Relation& relation, const RelationContext& context);
 SqlResult<RelationPtr> iteration_relation(const Relation& relation, const RelationContext& context);
 
+// relation_clock.cc
+// Otherwise they read the clock once: in a pull query, or when a row of a stream arrives.
+bool conditions_follow_clock(const RelationNode& input, const RelationContext& context);
+bool values_follow_clock(const RelationNode& input, const RelationContext& context);
+// If `parts` read the clock, appends it as a column, and makes them read that wherever they stand in `uses`.
+SqlResult<RelationPtr> clock_relation(const RelationPtr& input, Exprs parts, const std::vector<ExprPtr*>& uses,
+                                      const RelationContext& context);
+SqlResult<RelationPtr> clock_relation(const RelationPtr& input, Exprs& expressions, const RelationContext& context);
+// The same for a term of a join, each of whose parts gets the clock from the side that it reads.
+struct ClockedSides {
+  RelationPtr left;
+  RelationPtr right;
+  ExprPtr term;
+};
+SqlResult<ClockedSides> clock_sides(ClockedSides join, const RelationContext& context);
+
 // time_filter.cc
-// Whether it has a call of NOW(), PROCTIME() or MZ_NOW().
-bool reads_clock(const ExprPtr& expr, const Catalog& catalog);
-// Takes the comparisons with the current time out of `terms`, unless they are to be made only once.
+// Takes the comparisons that can be solved for the current time out of `terms`, unless they are to be made only once.
 SqlResult<RelationPtr> time_filter_relation(const RelationPtr& input, Exprs& terms, const RelationContext& context);
 // For the rows of a table, which would keep what an earlier time has let pass.
 SqlResult<void> check_clock_terms(const RelationNode& node, const Catalog& catalog);

@@ -71,6 +71,7 @@ struct StateDescriber {
                                : growth(over.expiry.has_value(), over.ttl, "the rows of a frame for each partition");
   }
   std::string operator()(const TimeFilterStep&) const { return "each row until its last time has come"; }
+  std::string operator()(const ClockStep&) const { return "each row that the clock will change"; }
   std::string operator()(const IdentityStep&) const { return unbounded("a count for each row of the result"); }
   std::string operator()(const ResultStep& result) const {
     return result.is_stored ? growth(plan.window_lifetime.has_value(), "a row for each key of the result") : "";

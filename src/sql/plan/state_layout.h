@@ -18,6 +18,7 @@ struct StateLayout {
   bool lacks_time_bounds = false;          // joins and ranks store rows without regard to their event time
   bool has_lookup_joins = false;           // wherever a stream joins a table, and outer joins hold no rows back
   bool has_all_versions = false;           // of every table, in time order
+  bool lacks_clock_steps = false;  // a stream's rows read the clock once, and a filter moves months to the row's time
 
   // Keys.
   bool lacks_null_groups = false;
@@ -51,6 +52,7 @@ inline constexpr std::pair<std::string_view, bool StateLayout::*> layout_facts[]
     {"noTimeBounds", &StateLayout::lacks_time_bounds},
     {"lookupJoins", &StateLayout::has_lookup_joins},
     {"allVersions", &StateLayout::has_all_versions},
+    {"noClockSteps", &StateLayout::lacks_clock_steps},
     {"noNullGroups", &StateLayout::lacks_null_groups},
     {"utf16Order", &StateLayout::has_utf16_order},
     {"expiringWindows", &StateLayout::has_expiring_windows},

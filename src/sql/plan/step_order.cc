@@ -95,6 +95,7 @@ struct OwnNeed {
   }
   StepOrder operator()(const OverStep& over) const { return step.changes ? until_expiry(over.expiry) : for_function; }
   StepOrder operator()(const TimeFilterStep&) const { return {}; }
+  StepOrder operator()(const ClockStep&) const { return {}; }
   StepOrder operator()(const IdentityStep&) const { return {}; }
   StepOrder operator()(const LatestStep& latest) const { return until_expiry(latest.expiry); }
   StepOrder operator()(const ChangesStep& changes) const {
@@ -207,7 +208,7 @@ bool waits_for_writers(const Plan& plan) { return !skips_versions(plan) || needs
 bool depends_on_wall_clock(const Plan& plan) {
   return std::ranges::any_of(plan.steps, [](const Step& step) {
     const auto* read = std::get_if<ReadStep>(&step.operation);
-    return read != nullptr ? read->ignores_time : is_any<TimeFilterStep>(step);
+    return read != nullptr ? read->ignores_time : is_any<TimeFilterStep, ClockStep>(step);
   });
 }
 

@@ -136,7 +136,11 @@ SqlResult<ExprPtr> SubqueryPlanner::value(const ExprPtr& expr) {
 SqlResult<ExprPtr> SubqueryPlanner::replace_subqueries(ExprPtr expr, std::string_view clause) {
   while (const ExprPtr written = innermost_subquery({expr})) {
     const MembershipUse use = clause.empty() ? MembershipUse::value : use_in_condition(written, expr);
-    HW_ASSIGN(const Membership joined, join(*written, use, clause));
+    Expr test = *written;
+    if (values_follow_clock(*rows_, context_)) {
+      HW_ASSIGN(rows_, clock_relation(rows_, test.args, context_));
+    }
+    HW_ASSIGN(const Membership joined, join(test, use, clause));
     rows_ = joined.rows;
     expr = rewrite(expr, [&](const ExprPtr& node) { return node == written ? joined.result : nullptr; });
     // A test repeats its operand, which may be another test.
@@ -298,6 +302,7 @@ SqlResult<KeyedSubquery> SubqueryPlanner::resolve(ExprKind kind, const OuterRefe
     enclosing.domain_names = outer_columns;
     context.allows_cross_join = true;
   }
+  enclosing.computes_value = result.is_plain_aggregate;
   if (context.use != QueryUse::pull || !result.outer.empty()) settle_limit(split.query, kind);
   HW_ASSIGN(result.bound, resolve_subquery(split.query, context, enclosing));
   return result;

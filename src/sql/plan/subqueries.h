@@ -20,13 +20,14 @@ using UpperBounds = std::map<std::string, std::int64_t>;
 // What the enclosing query tells a subquery.
 struct Enclosing {
   UpperBounds bounds;
-  Exprs correlated;            // hidden last columns, within whose values LIMIT applies
-  bool is_shared = false;      // each use of this Query is planned alike
-  bool is_expression = false;  // then groups and OVER also apply within those values
-  RelationPtr domain;          // has the columns `correlated`; may be null
-  Exprs domain_names;          // what the subquery calls them
-  Exprs domain_values;         // their values, as expressions over those columns
-  bool is_branch = false;      // of a union, which gives a NULL its type
+  Exprs correlated;             // hidden last columns, within whose values LIMIT applies
+  bool is_shared = false;       // each use of this Query is planned alike
+  bool is_expression = false;   // then groups and OVER also apply within those values
+  RelationPtr domain;           // has the columns `correlated`; may be null
+  Exprs domain_names;           // what the subquery calls them
+  Exprs domain_values;          // their values, as expressions over those columns
+  bool is_branch = false;       // of a union, which gives a NULL its type
+  bool computes_value = false;  // it takes only the aggregates, and computes the selected expression itself
 };
 
 // The columns that none of a subquery's own sources has.

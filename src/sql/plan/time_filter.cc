@@ -10,11 +10,6 @@ namespace {
 
 constexpr std::int64_t day_ms = 86'400'000;
 
-bool is_clock(const Expr& expr, const Catalog& catalog) {
-  return expr.kind == ExprKind::call && expr.args.empty() && !catalog.functions.contains(expr.text) &&
-         (expr.text == "NOW" || expr.text == "PROCTIME" || expr.text == "MZ_NOW");
-}
-
 std::string_view mirrored(std::string_view op) {
   if (op == "=") return op;
   if (op.size() == 1) return op == "<" ? ">" : "<";
@@ -94,20 +89,25 @@ SqlResult<ExprPtr> in_milliseconds(const ExprPtr& time, const RelationNode& inpu
   return make_call("UNIX_TIMESTAMP", {timestamp}, time->position);
 }
 
-}  // namespace
-
-bool reads_clock(const ExprPtr& expr, const Catalog& catalog) {
-  return !find_all({expr}, [&](const Expr& node) { return is_clock(node, catalog); }).empty();
+// Moving an operand to the other side would lose the ends of months, and the changes of a zone's clocks.
+bool needs_calendar(const ExprPtr& term, const RelationNode& input, const RelationContext& context) {
+  const Scope scope = context.scope(input.row);
+  if (context.rules.layout.lacks_clock_steps || !bind_expression(*term, scope)) return false;
+  const Exprs operands = find_all({term}, [&](const Expr& it) { return !reads_clock(make_expr(it), context.catalog); });
+  return context.rules.expressions.zone.id() != "UTC" ||
+         std::ranges::any_of(operands, [&](const ExprPtr& it) { return may_have_months(*it, scope); });
 }
+
+}  // namespace
 
 SqlResult<RelationPtr> time_filter_relation(const RelationPtr& input, Exprs& terms, const RelationContext& context) {
   const bool compares_once = context.use == QueryUse::pull || (context.needs_stream && !input->changes);
   RelationNode::TimeFilter filter;
   Exprs rest, taken;
   for (const ExprPtr& term : terms) {
-    // Moving a term to the other side would lose the session's zone and the ends of months.
     if (!reads_clock(term, context.catalog) ||
-        (compares_once && context.rules.expressions.is_postgres && context.bind(term, *input))) {
+        (compares_once ? context.rules.expressions.is_postgres && context.bind(term, *input)
+                       : needs_calendar(term, *input, context))) {
       rest.push_back(term);
       continue;
     }
@@ -118,12 +118,14 @@ SqlResult<RelationPtr> time_filter_relation(const RelationPtr& input, Exprs& ter
             {.kind = ExprKind::comparison, .text = std::string(op), .args = {left, right}, .position = term->position});
       };
       const std::optional<Comparison> isolated = isolate_clock(written, !compares_once, context.catalog);
-      if (!isolated) {
+      const SqlResult<ExprPtr> solved = isolated ? in_milliseconds(isolated->right, *input, context) : ExprPtr();
+      if (!solved && !conditions_follow_clock(*input, context)) return std::unexpected(solved.error());
+      if (!isolated || !solved) {
         rest.push_back(written.op.empty() ? term : compare(written.op, written.left, written.right));
         continue;
       }
       const std::string_view op = isolated->op;
-      HW_ASSIGN(const ExprPtr time, in_milliseconds(isolated->right, *input, context));
+      const ExprPtr& time = *solved;
       (compares_once ? rest : taken).push_back(compare(op, make_call("UNIX_TIMESTAMP", {}, term->position), time));
       if (!op.contains('<')) filter.bounds.push_back({.is_end = false, .is_after = op == ">"});
       if (!op.contains('>')) filter.bounds.push_back({.is_end = true, .is_after = op != "<"});
@@ -147,10 +149,8 @@ SqlResult<void> check_clock_terms(const RelationNode& node, const Catalog& catal
   if (const auto* join = std::get_if<RelationNode::Join>(&node.operation)) condition = join->condition;
   if (reads_clock(condition, catalog)) {
     return invalid(
-        "A condition on the current time must remove rows as they get older, but in this form it cannot expire rows "
-        "from the table. Write terms such as time > NOW() - "
-        "INTERVAL '1' HOUR, joined by AND. To test each row only once, when it arrives, use UNIX_TIMESTAMP() instead "
-        "of NOW().",
+        "These rows are read as a stream, so a condition on the current time cannot expire rows from the table. Test "
+        "the result instead. To test each row only once, when it arrives, use UNIX_TIMESTAMP() instead of NOW().",
         condition->position);
   }
   for (const RelationPtr& input : node.inputs) HW_TRY(check_clock_terms(*input, catalog));

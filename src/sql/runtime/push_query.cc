@@ -89,7 +89,7 @@ class PushQuery final : public StreamedQuery {
         flush_interval_(duration_of(context, "commit.interval.ms", 1000)),
         holds_lookups_(holds_lookups(*plan_)),
         counts_out_of_order_(needs_order(*plan_) && !depends_on_wall_clock(*plan_)),
-        follows_clock_(std::ranges::any_of(plan_->steps, is_any<TimeFilterStep>)) {}
+        follows_clock_(std::ranges::any_of(plan_->steps, is_any<TimeFilterStep, ClockStep>)) {}
 
   SqlResult<void> start(const std::optional<SortPlan>& sort, const PushContext& context) {
     HW_TRY(check_shared_results(*plan_, [&](const std::string& topic) {

@@ -4,10 +4,13 @@
 
 #include <algorithm>
 #include <array>
+#include <chrono>
 
+#include "serde/datetime/calendar.h"
 #include "sql/engine/engine.h"
 #include "sql/execution/insert.h"
 #include "sql/execution/topology.h"
+#include "sql/plan/step_order.h"
 #include "sql/syntax/parser.h"
 #include "sql/testing/post_conditions.h"
 #include "sql/testing/records.h"
@@ -159,8 +162,22 @@ class CaseRunner {
         fmt::format("no stream or table uses the topic '{}'.{}", name, suggest_key(name, cluster_.topics())));
   }
 
+  Result<void> add_clock_input(const std::string& text) {
+    const std::int64_t time = datetime::parse_iso_timestamp(text).value_or(-1);
+    if (time < last_clock_.value_or(0))
+      return failure(fmt::format("input {}: 'clock' must be a time such as 2026-03-29T01:00:00Z, and cannot go back",
+                                 inputs_.size() + 1));
+    inputs_.emplace_back("", streams::OutputRecord{.timestamp = time - last_clock_.value_or(0)});
+    last_clock_ = time;
+    return {};
+  }
+
   Result<void> run_queries() {
     for (const Json& input : test_["inputs"].items()) {
+      if (input.contains("clock")) {
+        HW_TRY(add_clock_input(input["clock"].text()));
+        continue;
+      }
       HW_ASSIGN(const auto* topic, topic_named(input["topic"].text()));
       auto record = serialize_input(input, *topic, cluster_.registry());
       if (!record) return failure(fmt::format("input {}: {}", inputs_.size() + 1, record.error().text));
@@ -190,10 +207,13 @@ class CaseRunner {
     }
     HW_ASSIGN(auto driver, as_failure(streams::TestDriver::open(topology.graph, topology.on_error)));
     const auto feed = [&](const std::string& topic, const streams::OutputRecord& record) {
-      if (!refusal_.empty() || !read.contains(topic)) return;
-      if (const auto piped = pipe_record(driver, topic, record); !piped)
-        refusal_ = fmt::format("query {} failed: {}", query.id, piped.error().text);
+      if (!refusal_.empty() || !(topic.empty() || read.contains(topic))) return;
+      const auto piped = topic.empty() ? driver.advance_wall_clock(streams::Milliseconds(record.timestamp))
+                                       : pipe_record(driver, topic, record);
+      if (!piped) refusal_ = fmt::format("query {} failed: {}", query.id, piped.error().text);
     };
+    if (!last_clock_ && depends_on_wall_clock(*query.plan))
+      feed("", {.timestamp = std::chrono::system_clock::now().time_since_epoch() / std::chrono::milliseconds(1)});
     for (const auto& [topic, record] : inputs_) feed(topic, record);
     for (const auto& [topic, index] : write_order_) feed(topic, cluster_.topics()[topic].written[index]);
     for (streams::OutputRecord& record : driver.read(query.target->topic))
@@ -224,7 +244,9 @@ class CaseRunner {
   Variables variables_;
   MemoryCluster cluster_;
   Engine engine_;
+  // By topic. One without a topic advances the clock by its timestamp.
   std::vector<std::pair<std::string, streams::OutputRecord>> inputs_;
+  std::optional<std::int64_t> last_clock_;
   std::vector<std::pair<std::string, std::size_t>> write_order_;  // topic and index in it
   std::string refusal_;
   std::string first_logged_;

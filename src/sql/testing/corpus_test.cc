@@ -223,6 +223,8 @@ void add_line(Script& script, const Line& line) {
   if (line.text.starts_with("-- formats: ")) {
     for (auto rest = cut(after_colon, " "); !rest.first.empty(); rest = cut(rest.second, " "))
       member(script.test, "format").push(rest.first);
+  } else if (line.text.starts_with("-- clock: ")) {
+    member(script.test, "inputs").push(Json::object({{"clock", after_colon}}));
   } else if (line.text.starts_with("--> refused: ")) {
     script.test.set("expectedException", Json::object());
     script.refusal = after_colon;

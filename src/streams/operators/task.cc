@@ -53,6 +53,7 @@ Task::~Task() = default;
 
 void Task::stop() {
   punctuations_.clear();
+  alarms_.clear();
   deferred_.clear();
   closing_nodes_.clear();
   unflushed_.clear();
@@ -244,9 +245,26 @@ void Task::schedule(Milliseconds interval, Clock clock, std::function<void(std::
       {clock, step, clock == Clock::stream_time ? 0 : host_.wall_clock() + step, std::move(function)});
 }
 
+std::int64_t Task::due_time(const Alarm& alarm) const { return std::max(alarm.due(), alarms_rest_until_); }
+
+bool Task::ring_alarms(std::int64_t now) {
+  bool has_rung = false;
+  for (const Alarm& alarm : alarms_) {
+    if (error_ || due_time(alarm) > now) continue;
+    alarm.ring(now);
+    has_rung = true;
+  }
+  if (!has_rung) return false;
+  steps_ = 0;
+  // A cut needs all that is due at its time, and cuts have a pace of their own.
+  constexpr std::int64_t alarm_rest_ms = 250;
+  if (!follows_cuts()) alarms_rest_until_ = now + alarm_rest_ms;
+  return true;
+}
+
 bool Task::punctuate(Clock clock, std::int64_t now) {
   const NoteClaim claim(*this);
-  bool was_due = false;
+  bool was_due = clock == Clock::wall_clock && ring_alarms(now);
   for (Punctuation& entry : punctuations_) {
     if (entry.clock != clock || entry.due > now || error_) continue;
     entry.due += ((now - entry.due) / entry.interval + 1) * entry.interval;
@@ -260,6 +278,9 @@ std::optional<std::int64_t> Task::next_punctuation(Clock clock) const {
   std::optional<std::int64_t> next;
   for (const Punctuation& entry : punctuations_)
     if (entry.clock == clock) next = std::min(next.value_or(entry.due), entry.due);
+  for (const Alarm& alarm : alarms_)
+    if (const std::int64_t due = due_time(alarm); clock == Clock::wall_clock && due != max_time)
+      next = std::min(next.value_or(due), due);
   return next;
 }
 

@@ -155,6 +155,12 @@ struct TaskCounters {
 // Keeps one entry for each cause.
 void add_held(std::vector<Held>& all, const Held& added);
 
+// A punctuation by Task::clock() that has no interval: an operator says when it is due.
+struct Alarm {
+  std::function<std::int64_t()> due;  // max_time for never. It may be too early, and reads no store
+  std::function<void(std::int64_t now)> ring;
+};
+
 class Task {
  public:
   // Opens the stores, which may then be restored.
@@ -262,6 +268,7 @@ class Task {
   // Asks the error handler whether to continue.
   void report(RecordError::Stage stage, std::size_t topic, const kafka::Received* record, Error error);
   void schedule(Milliseconds interval, Clock clock, std::function<void(std::int64_t)> function);
+  void add_alarm(Alarm alarm) { alarms_.push_back(std::move(alarm)); }
   void request_commit() { wants_commit_ = true; }
   bool take_commit_request() { return std::exchange(wants_commit_, false); }
 
@@ -282,6 +289,8 @@ class Task {
   };
 
   bool is_external(std::size_t input) const { return !plan_.graph.topics[subtopology_.inputs[input]].is_internal; }
+  std::int64_t due_time(const Alarm& alarm) const;
+  bool ring_alarms(std::int64_t now);
   std::int64_t advance_watermark(std::int64_t time);
   void set_record_time(std::int64_t time);
   bool advance_time(const Event& event, std::int64_t order_time);
@@ -300,6 +309,8 @@ class Task {
   std::vector<Node*> unflushed_;
   std::vector<std::vector<PreparedSource>> sources_;  // by input
   std::list<Punctuation> punctuations_;               // a punctuator may schedule another
+  std::vector<Alarm> alarms_;                         // children first
+  std::int64_t alarms_rest_until_ = 0;
   std::map<std::int64_t, std::function<bool()>> deferred_;
   std::uint64_t steps_ = 0;  // since the last record or resume_work()
   std::int64_t stream_time_ = -1;
