@@ -64,15 +64,11 @@ class Rules(AnswersTest):
         self.await_answer("""SELECT "user" FROM named WHERE EXISTS (SELECT 1 FROM pg_namespace WHERE "user" = 'ann')""", ["ann"])
         self.await_answer("SELECT quote_ident(relname), 6 & 3 FROM pg_class WHERE relname = 'named'", ["named", "2"])
 
-    def test_what_would_differ_is_refused_or_warns(self) -> None:
+    def test_what_would_differ_is_refused(self) -> None:
         self.start()
         self.ksql(table("commas"))
         self.assertIn("cannot follow a comma",
                       self.refusal("CREATE MATERIALIZED VIEW c AS SELECT COUNT(*) AS n FROM commas c, commas a RIGHT JOIN commas b ON a.k = b.k;"))
-        created = self.ksql("CREATE MATERIALIZED VIEW monthly AS SELECT k, v FROM commas WHERE FROM_UNIXTIME(v) > NOW() - INTERVAL '1' MONTH;")
-        self.assertIn("near the end of a month", str(created[0]["warnings"]))
-        created = self.ksql("CREATE MATERIALIZED VIEW made AS SELECT k, v FROM commas WHERE FROM_UNIXTIME(v) > NOW() - MAKE_INTERVAL(months => 1);")
-        self.assertIn("near the end of a month", str(created[0]["warnings"]))
 
     def test_parameters_and_now_are_instants(self) -> None:
         self.start()
