@@ -34,8 +34,8 @@ std::string text_cell(const Summary& value) {
   return fmt::format("{}...", first_characters(text, cell_characters_max - 3));
 }
 
-// The end of a member's name is what tells it from the others.
-std::string member_cell(const Summary& name) { return name.text().empty() ? "-" : printable(name.text()); }
+// The end of a member's name tells it from the others, and that of a group names its SQL query.
+std::string uncut_cell(const Summary& name) { return name.text().empty() ? "-" : printable(name.text()); }
 
 std::string client_cell(const Summary& row) {
   return row["client_id"].is_null() ? "(others)" : text_cell(row["client_id"]);
@@ -82,12 +82,12 @@ SummaryRow lagging_group_row(const Summary& group) {
   const Summary& oldest = lag["oldest"];
   const auto bound = [&](std::string_view member) { return lag[member].as_bool() == true ? "" : ">="; };
   const auto age = oldest["age_ms"].as_int();
-  return {{"lagging_group", text_cell(group["group"])},
+  return {{"lagging_group", uncut_cell(group["group"])},
           {"state", text_cell(group["state"])},
           {"unread", bound("complete") + lag["unread"].text()},
           {"age", age ? bound("ages_complete") + client::lag::age_text(*age) : "?"},
           {"oldest_in", age ? text_cell(oldest["topic"]) + "-" + text_cell(oldest["partition"]) : "-"},
-          {"member", member_cell(oldest["members"].at(0))}};
+          {"member", uncut_cell(oldest["members"].at(0))}};
 }
 
 SummaryRow slow_row(const Summary& slow) {

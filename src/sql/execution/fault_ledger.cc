@@ -79,7 +79,9 @@ void FaultLedger::claim(streams::Task& task, const kafka::Received* record) {
   const MutexLock lock(mutex_);
   const auto is_own = [thread = std::this_thread::get_id()](const Unclaimed& it) { return it.thread == thread; };
   if (std::ranges::none_of(unclaimed_, is_own)) return;
-  Faults& faults = tasks_[{task.options().subtopology, task.options().partition}].faults;
+  Entry& entry = tasks_[{task.options().subtopology, task.options().partition}];
+  Faults& faults = entry.faults;
+  const std::int64_t repairs = faults.repairs;
   for (Unclaimed& it : unclaimed_) {
     if (!is_own(it)) continue;
     Fault& fault = it.fault;
@@ -92,6 +94,7 @@ void FaultLedger::claim(streams::Task& task, const kafka::Received* record) {
       fault.place = input_place(record->topic, record->partition, record->offset);
     faults.add(std::move(fault));
   }
+  if (reads_ == Reads::commits && !entry.has_committed_fault && faults.list.empty()) faults.repairs = repairs;
   std::erase_if(unclaimed_, is_own);
   has_unclaimed = !unclaimed_.empty();
   on_change();
@@ -162,7 +165,8 @@ void FaultLedger::open(Id task, std::optional<std::string_view> stored, std::siz
     for (const Fault& known : tasks_[task].faults.list)
       if (fault.text.empty() && fault.kind == known.kind && fault.id == known.id && fault.place == known.place)
         fault.text = known.text;
-  tasks_[task] = {std::move(faults), std::move(wake)};
+  const bool has_fault = !faults.list.empty();
+  tasks_[task] = {std::move(faults), std::move(wake), has_fault};
   task_count_ = task_count;
   on_change();
 }
@@ -178,7 +182,9 @@ void FaultLedger::close(Id task) {
 
 std::string FaultLedger::text_of(Id task, std::size_t max_bytes) {
   const MutexLock lock(mutex_);
-  return tasks_[task].faults.encode(max_bytes, options_.texts);
+  Entry& entry = tasks_[task];
+  entry.has_committed_fault = !entry.faults.list.empty();
+  return entry.faults.encode(max_bytes, options_.texts);
 }
 
 FaultsPtr FaultLedger::all() const {

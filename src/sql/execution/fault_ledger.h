@@ -42,6 +42,9 @@ class FaultLedger final : public streams::TaskNotes {
 
   // Before each start of the query; see ProcessingError::revision.
   void set_revision(std::uint64_t revision);
+  // What the query's readers see. If only commits, a fault that ends before its commit does not count as a repair.
+  enum class Reads : bool { state, commits };
+  void set_reads(Reads reads) { reads_ = reads; }
   // These two apply to the tasks that are here, and to those that come.
   void begin_filling() { set_filling(Filling::yes); }
   void end_filling() { set_filling(Filling::no); }
@@ -66,7 +69,8 @@ class FaultLedger final : public streams::TaskNotes {
   struct Entry {
     Faults faults;
     std::function<void()> wake;
-    std::uint64_t closed_as = 0;  // the value of closings_; 0 while the task is active here
+    bool has_committed_fault = false;  // in its last note
+    std::uint64_t closed_as = 0;       // the value of closings_; 0 while the task is active here
   };
   struct Unclaimed;
 
@@ -76,6 +80,7 @@ class FaultLedger final : public streams::TaskNotes {
   void on_change() HW_REQUIRES(mutex_);
 
   const Options options_;
+  std::atomic<Reads> reads_ = Reads::state;
   std::atomic<bool> has_any_ = false;
   std::atomic<bool> has_unreadable_rows_ = false;
   mutable Mutex mutex_;

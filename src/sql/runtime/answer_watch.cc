@@ -1,16 +1,20 @@
 #include "sql/runtime/answer_watch.h"
 
+#include <fmt/core.h>
+
 #include <algorithm>
 #include <utility>
 
 #include "common/io/linux/clock.h"
 #include "common/io/linux/wait.h"
+#include "sql/plan/step_order.h"
 
 namespace highwater::sql {
 namespace {
 
 constexpr kafka::Milliseconds shortest_fill_check{50};
 constexpr kafka::Milliseconds longest_fill_check{2000};
+constexpr kafka::Milliseconds source_probe_interval{3000};
 
 bool has_stopped(const PersistentQuery& query, const QueryHealth& health) {
   return query.paused || health.is_held || health.has_failed;
@@ -20,15 +24,17 @@ bool has_stopped(const PersistentQuery& query, const QueryHealth& health) {
 
 Coverage AnswerWatch::Track::coverage(Instant since) const {
   if (!covered && !has_filled) return Coverage::partial;
-  if (partial_at && (!covered || *covered < std::min(*partial_at, since))) return Coverage::partial;
+  if (partial_at && (!covered || *covered < std::min(*partial_at, is_on_cuts ? Instant::never() : since)))
+    return Coverage::partial;
   return behind_at && (!covered || *covered < since) ? Coverage::behind : Coverage::current;
 }
 
 AnswerWatch::AnswerWatch(const ServerSettings& settings, const CommandLog& commands, PersistentQueries& queries,
-                         ClientsPtr clients, Logger log)
+                         streams::CutLog& cuts, ClientsPtr clients, Logger log)
     : settings_(settings),
       commands_(commands),
       queries_(queries),
+      cuts_(cuts),
       clients_(std::move(clients)),
       log_(std::move(log)),
       task_(settings.runtime.create_task([this] { return step(); })) {
@@ -81,7 +87,17 @@ AnswerWatch::Progress AnswerWatch::progress_of(const PersistentQuery& query, Ins
   const Track& track = found->second;
   const Coverage coverage = track.coverage(since);
   return {coverage, coverage == Coverage::current ? "" : track.progress,
-          query.stage == QueryStage::publishing && track.has_faults};
+          query.stage == QueryStage::publishing && track.has_faults, track.floor};
+}
+
+std::optional<Duration> AnswerWatch::time_behind(const PersistentQuery& query) const {
+  const MutexLock lock(mutex_);
+  const auto found = tracks_.find(query.sequence);
+  if (found == tracks_.end()) return std::nullopt;
+  const Track& track = found->second;
+  if (!track.behind_at) return Duration();
+  const std::optional<Instant> as_of = std::max(track.left_at, track.covered);
+  return as_of ? std::optional(io::read_monotonic() - *as_of) : std::nullopt;
 }
 
 void AnswerWatch::hurry(const PersistentQuery& query) {
@@ -94,6 +110,7 @@ void AnswerWatch::hurry(const PersistentQuery& query) {
 
 void AnswerWatch::lower(const PersistentQuery& query, Coverage coverage) {
   Track& track = track_of(query);
+  if (!track.behind_at) track.left_at = io::read_monotonic();
   track.behind_at = io::read_monotonic();
   track.progress = "It is catching up with its input.";
   if (coverage == Coverage::partial) track.partial_at = track.behind_at;
@@ -123,10 +140,20 @@ kafka::Milliseconds AnswerWatch::step() {
   const auto idle_writers = std::make_shared<std::set<std::string>>(*queries_.stopped());
   std::set<std::uint64_t> sequences;
   std::vector<std::pair<const PersistentQuery*, QueryHealth>> all;
+  std::vector<const PersistentQuery*> shared;
+  kafka::Milliseconds delay = kafka::Task::until_woken;
   for (const auto& [id, query] : state->engine.queries()) {
     sequences.insert(query.sequence);
     const QueryHealth& health = all.emplace_back(&query, queries_.health(query)).second;
     const bool is_stopped = has_stopped(query, health);
+    const bool is_on_cuts = cuts_.is_member(application_id(settings_, query));
+    {
+      const MutexLock lock(mutex_);
+      if (std::exchange(track_of(query).is_on_cuts, is_on_cuts) != is_on_cuts) fills_.erase(query.sequence);
+    }
+    if (is_on_cuts) delay = source_probe_interval;
+    if (health.faults) health.faults->set_reads(is_on_cuts ? FaultLedger::Reads::commits : FaultLedger::Reads::state);
+    if (is_on_cuts && !is_stopped && health.faults && !health.faults->all()) shared.push_back(&query);
     if (is_stopped) faults_of(query, health, *state);
     if (is_stopped ? stopped_.insert(query.sequence).second : stopped_.erase(query.sequence) > 0) {
       fills_.erase(query.sequence);
@@ -138,9 +165,10 @@ kafka::Milliseconds AnswerWatch::step() {
     if (is_stopped && progress_of(query, Instant::never()).coverage != Coverage::partial)
       idle_writers->insert(application_id(settings_, query));
   }
-  kafka::Milliseconds delay = kafka::Task::until_woken;
   for (const auto& [query, health] : all)
     if (!stop_.stop_requested()) delay = std::min(delay, follow(*query, health, *state, idle_writers));
+  if (!shared.empty() && io::has_passed(next_probe_) && !stop_.stop_requested()) probe_sources(shared, *state);
+  if (shared.empty() && fills_.empty()) stable_.close();
   // A reader may already know a later state.
   const std::uint64_t newest = sequences.empty() ? 0 : *sequences.rbegin();
   const auto has_ended = [&](const auto& entry) { return !sequences.contains(entry.first) && entry.first <= newest; };
@@ -150,6 +178,56 @@ kafka::Milliseconds AnswerWatch::step() {
   const MutexLock lock(mutex_);
   std::erase_if(tracks_, has_ended);
   return delay;
+}
+
+const PersistentQuery* AnswerWatch::writer_on_cuts(const std::string& topic, const LogState& state) const {
+  const PersistentQuery* found = nullptr;
+  for (const auto& [id, query] : state.engine.queries()) {
+    if (query.kind == PersistentQuery::Kind::source_table || query.target->topic != topic) continue;
+    if (queries_.stopped()->contains(application_id(settings_, query))) continue;
+    if (std::exchange(found, &query) != nullptr) return nullptr;
+  }
+  return found != nullptr && cuts_.is_member(application_id(settings_, *found)) ? found : nullptr;
+}
+
+// The workers of a server that hangs or has died notice no input, so without this their views would seem current.
+void AnswerWatch::probe_sources(const std::vector<const PersistentQuery*>& readers, const LogState& state) {
+  std::set<std::string> topics;
+  for (const PersistentQuery* reader : readers)
+    for (const SourceRead& read : source_reads(*reader->plan)) topics.insert(read.source->topic);
+  std::erase_if(topics, [&](const std::string& topic) { return writer_on_cuts(topic, state) != nullptr; });
+  if (const SqlResult<streams::Ends> ends = stable_.of(topics)) cuts_.observe(*ends);
+  next_probe_ = io::deadline_after(source_probe_interval / 2);
+}
+
+SqlResult<std::string> AnswerWatch::check(const PersistentQuery& query, const Track& track, const LogState& state,
+                                          const ApplicationIds& stopped, CatchUp& catch_up) {
+  streams::Writers writers = TopicWriters(settings_, state, stopped).upstream_of(*query.plan);
+  if (!track.is_on_cuts) return catch_up.check(query, std::move(writers), settings_, *clients_);
+  CutInputs inputs{.result = result_id(settings_, query), .writers = std::move(writers)};
+  // A correction needs a new cut, whatever has stopped.
+  const bool needs_correction = track.partial_at && track.covered < track.partial_at;
+  std::set<std::string_view> followed;
+  for (std::vector<const PersistentQuery*> pending{&query}; !pending.empty();) {
+    const std::vector<SourceRead> reads = source_reads(*pending.back()->plan);
+    pending.pop_back();
+    for (const SourceRead& read : reads) {
+      const std::string& topic = read.source->topic;
+      if (!followed.insert(topic).second) continue;
+      const PersistentQuery* writer = writer_on_cuts(topic, state);
+      if (writer == nullptr)
+        inputs.sources.insert(topic);
+      else if (streams::ResultId id = result_id(settings_, *writer);
+               !needs_correction && stopped->contains(id.application))
+        inputs.idle.push_back(std::move(id));
+      else
+        pending.push_back(writer);
+    }
+  }
+  SqlResult<std::string> remaining = catch_up.check(inputs, cuts_, stable_, *clients_);
+  const std::int64_t lag = remaining && !remaining->empty() ? queries_.report(query).status.lag : 0;
+  if (lag > 0) *remaining += fmt::format(" It has {} records to read on this server.", lag);
+  return remaining;
 }
 
 kafka::Milliseconds AnswerWatch::follow(const PersistentQuery& query, const QueryHealth& health, const LogState& state,
@@ -176,8 +254,7 @@ kafka::Milliseconds AnswerWatch::follow(const PersistentQuery& query, const Quer
   if (queries_.running(query) && !health.has_failed) {
     // The repairs so far precede this round.
     if (!before.repairs) faults_of(query, health, state);
-    streams::Writers writers = TopicWriters(settings_, state, stopped).upstream_of(*query.plan);
-    remaining = fill.catch_up.check(query, std::move(writers), settings_, *clients_);
+    remaining = check(query, before, state, stopped, fill.catch_up);
   }
   fill.next_check = io::deadline_after(delay);
   std::optional<Instant> covered = fill.catch_up.covered();
@@ -192,6 +269,8 @@ kafka::Milliseconds AnswerWatch::follow(const PersistentQuery& query, const Quer
   {
     const MutexLock lock(mutex_);
     Track& track = track_of(query);
+    // A server that has just started cannot know of the faults that ended before.
+    if (covered && (!track.covered || track.covered < track.partial_at)) track.floor = fill.catch_up.covered_cut();
     if (covered) track.covered = covered;
     is_current = remaining && remaining->empty() && covered >= track.behind_at;
     if (is_current) track.behind_at.reset();

@@ -31,4 +31,8 @@ bool follows_cuts(CutUse use, const streams::Writers& writers) {
   return use == CutUse::always || (use == CutUse::without_writers && std::ranges::none_of(writers, is_written));
 }
 
+streams::ResultId result_id(const ServerSettings& settings, const PersistentQuery& query) {
+  return {application_id(settings, query), static_cast<std::int64_t>(query.plan->revision)};
+}
+
 }  // namespace highwater::sql

@@ -7,6 +7,7 @@
 
 #include "sql/engine/engine.h"
 #include "sql/runtime/settings.h"
+#include "streams/cuts/cut_machine.h"
 
 namespace highwater::sql {
 
@@ -20,5 +21,6 @@ enum class CutUse : std::uint8_t {
 CutUse cut_use_of(const ServerSettings& settings, const PersistentQuery& query);
 // `writers` are those of the query's sources.
 bool follows_cuts(CutUse use, const streams::Writers& writers);
+streams::ResultId result_id(const ServerSettings& settings, const PersistentQuery& query);
 
 }  // namespace highwater::sql

@@ -3,6 +3,7 @@
 #include <fmt/core.h>
 
 #include <algorithm>
+#include <bit>
 #include <iterator>
 #include <tuple>
 #include <utility>
@@ -141,35 +142,11 @@ void AnswerCheck::follow_state() {
   find_upstream();
 }
 
-// Follows topics, because INSERT INTO and a second declaration also connect queries.
 void AnswerCheck::find_upstream() {
-  const auto& all = session_.engine().queries();
-  queries_.clear();
-  inputs_.clear();
-  std::vector<const Source*> pending;
-  for (const SourcePtr& source : topics_) pending.push_back(source.get());
-  const auto visit = [&](const PersistentQuery& query) {
-    if (std::ranges::count(queries_, &query) > 0) return;
-    queries_.push_back(&query);
-    for (const AliasedSource& read : query.plan->analysis.sources) pending.push_back(read.source.get());
-  };
-  for (const std::string& id : store_ids_)
-    if (const auto store = all.find(id); store != all.end()) visit(store->second);
-  for (std::set<std::string_view> followed; !pending.empty();) {
-    const Source& source = *pending.back();
-    pending.pop_back();
-    if (!followed.insert(source.topic).second) continue;
-    bool has_writer = false;
-    for (const auto& [id, writer] : all) {
-      if (writer.kind == PersistentQuery::Kind::source_table || writer.target->topic != source.topic) continue;
-      has_writer = true;
-      visit(writer);
-    }
-    if (!has_writer) inputs_.push_back(&source);
-  }
+  upstream_ = upstream_of(session_.engine(), store_ids_, topics_);
   is_ksql_ = (!select_ || select_->session_zone.empty()) &&
-             std::ranges::all_of(queries_, [](const auto* it) { return it->plan->rules.keeps_record_keys; }) &&
-             std::ranges::none_of(inputs_, [](const Source* it) { return it->has_envelope; });
+             std::ranges::all_of(upstream_.queries, [](const auto* it) { return it->plan->rules.keeps_record_keys; }) &&
+             std::ranges::none_of(upstream_.inputs, [](const Source* it) { return it->has_envelope; });
 }
 
 // A plan keeps its sources as they were when it was made.
@@ -244,7 +221,7 @@ AnswerCheck::ColumnNames AnswerCheck::columns_used(const Source& source, const P
   };
   if (store_ids_.contains(reader->id)) add(result, nullptr);
   for (const SourcePtr& read : topics_) add(*read, nullptr);
-  for (const PersistentQuery* next : queries_)
+  for (const PersistentQuery* next : upstream_.queries)
     for (const AliasedSource& read : next->plan->analysis.sources) add(*read.source, next);
   return input_columns(*reader->plan, source, wanted);
 }
@@ -319,10 +296,8 @@ void AnswerCheck::add_trouble(const Source& input, Findings& found) const {
   const CaptureWatch& captures = session_.backend.captures;
   if (is_captured(input) && !captures.is_loaded())
     return found.push_back({partial, "The state of the connectors is not known yet.", Finding::Wait::helps});
-  const std::optional<CaptureTrouble> trouble = captures.trouble_of(input.topic);
-  // A connector also writes topics that belong to no table.
-  if (!trouble || (trouble->cause == CaptureTrouble::Cause::uncaptured && !is_captured(input) && !trouble->was_table))
-    return;
+  const std::optional<CaptureTrouble> trouble = connector_trouble(session_.backend, input);
+  if (!trouble) return;
   const bool is_named = require(*session_.user, api::AclOperation::read, input.topic).has_value();
   found.push_back({old, fmt::format("{} {}.", is_named ? "Connector " + trouble->connector : "An upstream connector",
                                     trouble->predicate(is_named ? quote_identifier(input.name) : "a table"))});
@@ -332,11 +307,12 @@ void AnswerCheck::add_trouble(const Source& input, Findings& found) const {
 AnswerCheck::Findings AnswerCheck::find() {
   Backend& backend = session_.backend;
   Findings found;
+  floor_ = 0;
   std::vector<std::pair<QueryHealth, FaultsPtr>> states;
-  states.reserve(queries_.size());
-  for (const Source* input : inputs_) add_trouble(*input, found);
+  states.reserve(upstream_.queries.size());
+  for (const Source* input : upstream_.inputs) add_trouble(*input, found);
   for (const SourcePtr& source : topics_) add_gaps(*source, nullptr, nullptr, found);
-  for (const PersistentQuery* query : queries_) {
+  for (const PersistentQuery* query : upstream_.queries) {
     QueryHealth health = backend.queries.health(*query);
     FaultsPtr faults = backend.answers.faults_of(*query, health, *session_.state);
     for (const AliasedSource& read : query->plan->analysis.sources) add_gaps(*read.source, query, faults.get(), found);
@@ -345,22 +321,63 @@ AnswerCheck::Findings AnswerCheck::find() {
   }
   if (!since_) since_ = io::read_monotonic();
   const bool has_unsent_rows = std::ranges::count(found, Finding::Kind::partial, &Finding::kind) > 0;
-  for (std::size_t i = 0; i < queries_.size(); ++i) {
+  for (std::size_t i = 0; i < upstream_.queries.size(); ++i) {
     const auto& [health, faults] = states[i];
-    AnswerWatch::Progress progress = backend.answers.progress_of(*queries_[i], *since_);
+    AnswerWatch::Progress progress = backend.answers.progress_of(*upstream_.queries[i], *since_);
     if (!faults) progress = {Coverage::partial, "Its state is not known yet."};
-    add_progress(*queries_[i], health, progress, found);
+    add_progress(*upstream_.queries[i], health, progress, found);
+    if (store_ids_.contains(upstream_.queries[i]->id)) floor_ = std::max(floor_, progress.floor);
     // The rest of the input may correct them.
-    if (progress.coverage != Coverage::partial && !has_unsent_rows) add_faults(*queries_[i], *faults, found);
+    if (progress.coverage != Coverage::partial && !has_unsent_rows) add_faults(*upstream_.queries[i], *faults, found);
   }
   // What a connector is still sending is not covered by the rounds so far.
   if (has_unsent_rows) since_.reset();
   std::ranges::sort(found, {}, [](const Finding& it) { return std::tie(it.kind, it.text); });
-  return found;
+  lags_ = lags_of(backend, upstream_);
+  find_age();
+  return found_ = std::move(found);
 }
 
-SqlResult<std::string> AnswerCheck::verdict(const Findings& found) const {
+void AnswerCheck::find_age() {
+  if (cut_) lags_.push_back({Lag::Cause::earlier_cut, cut_age_ms(*cut_)});
+  age_ = age_of(lags_);
+  // A transaction has asked for its cut.
+  if (session_.read_point->holds())
+    std::erase_if(age_.causes, [](const Lag& lag) { return lag.cause == Lag::Cause::earlier_cut; });
+}
+
+std::string AnswerCheck::cause_text(const Lag& lag) const {
+  using enum Lag::Cause;
+  if (lag.cause == earlier_cut) return "The views that it reads have no later state in common.";
+  if (lag.cause == no_cuts) return "The SQL server cannot use its topic of cuts. Its log has the cause.";
+  if (lag.cause == rebalance) return subject(*upstream_.queries[lag.subject]) + " is starting or rebalancing.";
+  if (lag.cause != capture) return subject(*upstream_.queries[lag.subject]) + " is behind its input.";
+  const Source& input = *upstream_.inputs[lag.subject];
+  if (!require(*session_.user, api::AclOperation::read, input.topic)) return "An upstream connector is behind.";
+  const std::string cause = session_.backend.captures.as_of(input.topic).value_or(CaptureAge()).cause;
+  return fmt::format("The connector of {} is behind{}{}.", quote_identifier(input.name), cause.empty() ? "" : ": ",
+                     cause);
+}
+
+// A push query repeats its warning whenever the text changes, so it gets few different ages.
+std::string AnswerCheck::age_text() const {
+  if (!age_.is_old()) return {};
+  const std::int64_t ms = age_.ms.value_or(0);
+  if (!is_push_) return fmt::format(" The answer's age is {} s.", ms / 1000);
+  const auto doublings =
+      static_cast<std::int64_t>(std::bit_floor(static_cast<std::uint64_t>(ms / max_unwarned_age_ms)));
+  return fmt::format(" The answer's age has reached {} s.", doublings * max_unwarned_age_ms / 1000);
+}
+
+SqlResult<std::string> AnswerCheck::verdict(Findings found) const {
   using enum Finding::Kind;
+  if (cut_ && cut_->number < floor_)
+    found.push_back({partial, "A view was filling or had an error in the state that this query or transaction reads."});
+  for (const Lag& lag : age_.causes) {
+    const bool is_told = lag.cause == Lag::Cause::backlog &&
+                         std::ranges::count(found, upstream_.queries[lag.subject], &Finding::filling) > 0;
+    if (!is_told) found.push_back({old, cause_text(lag)});
+  }
   if (found.empty()) return std::string();
   // The tables of one connector mostly have the same condition, which is shown once.
   std::vector<std::string_view> texts;
@@ -375,7 +392,7 @@ SqlResult<std::string> AnswerCheck::verdict(const Findings& found) const {
   if (has(wrong) && !is_ksql_) return invalid(ErrorCause::bad_value, "The answer would be wrong." + text);
   if (has(partial)) return unavailable("The answer would be incomplete." + text);
   std::ranges::replace_if(text, [](char letter) { return letter < ' ' || letter > '~'; }, '?');
-  return (has(wrong) ? "The answer may be wrong." : "The answer may be old.") + text;
+  return (has(wrong) ? "The answer may be wrong." : "The answer may be old.") + text + age_text();
 }
 
 SqlResult<std::string> AnswerCheck::before_rows(const std::function<bool()>& goes_on) {
@@ -397,8 +414,10 @@ SqlResult<std::string> AnswerCheck::before_rows(const std::function<bool()>& goe
     has_awaited_fill = has_awaited_fill || has(partial, helps);
     // ksqlDB's clients poll, and a stopped input keeps the answer old anyway.
     waits = waits || ((is_early || has_awaited_fill) && !is_ksql_ && has(old, may_help) && !has(old, is_useless));
-    if (!waits || has(partial, is_useless) || (has(wrong, is_useless) && !is_ksql_) || io::has_passed(deadline))
+    if (!waits || has(partial, is_useless) || (has(wrong, is_useless) && !is_ksql_) || io::has_passed(deadline)) {
+      session_.read_point->raise(floor_);
       return verdict(found);
+    }
     if (!goes_on()) return invalid("The query was closed.");
     for (const Finding& it : found)
       if (it.filling != nullptr) session_.backend.answers.hurry(*it.filling);
@@ -406,6 +425,12 @@ SqlResult<std::string> AnswerCheck::before_rows(const std::function<bool()>& goe
     const kafka::BlockingScope blocking;
     io::wait_until(io::deadline_after(std::clamp(waited / 8, shortest_answer_check, longest_answer_check)));
   }
+}
+
+SqlResult<std::string> AnswerCheck::read_at(const streams::SharedCut& cut) {
+  cut_ = cut;
+  find_age();
+  return verdict(found_);
 }
 
 SqlResult<std::string> AnswerCheck::after_rows() { return verdict(find()); }
@@ -418,28 +443,37 @@ SqlResult<std::string> AnswerCheck::while_pushing() {
       return invalid(fmt::format("The query has ended, because {} was dropped.", quote_identifier(source->name)));
   }
   since_.reset();
+  is_push_ = true;
   Findings found = find();
   // The missing rows will follow as changes.
   for (Finding& it : found)
     if (it.kind == Finding::Kind::partial) it.kind = Finding::Kind::old;
-  return verdict(found);
+  return verdict(std::move(found));
 }
 
 SqlResult<void> AnswerCheck::after_forwarded_rows() {
   if (is_ksql_) return {};
   Findings found;
-  for (const PersistentQuery* query : queries_)
+  for (const PersistentQuery* query : upstream_.queries)
     if (const QueryHealth health = session_.backend.queries.health(*query); health.faults && health.faults->has_any())
       if (const FaultsPtr faults = session_.backend.answers.faults_of(*query, health, *session_.state))
         add_faults(*query, *faults, found);
-  HW_TRY(verdict(found));
+  HW_TRY(verdict(std::move(found)));
   return {};
 }
 
 AnswerCheck::Summary AnswerCheck::summary() {
   const Findings found = find();
   const SqlResult<std::string> text = verdict(found);
-  return {text ? *text : text.error().text, !found.empty() && found.front().kind == Finding::Kind::wrong};
+  const auto is_chosen = [this](const Lag& lag) {
+    if (lag.cause != Lag::Cause::stopped_input) return lag.cause == Lag::Cause::paused_query;
+    const std::optional<CaptureTrouble> trouble = connector_trouble(session_.backend, *upstream_.inputs[lag.subject]);
+    return !trouble || trouble->cause == CaptureTrouble::Cause::uncaptured ||
+           (trouble->state >= cdc::CaptureState::paused && trouble->state != cdc::CaptureState::failed);
+  };
+  const Finding::Kind worst = found.empty() ? Finding::Kind::old : found.front().kind;
+  return {text ? *text : text.error().text, worst == Finding::Kind::wrong,
+          worst == Finding::Kind::old && age_.is_old() && std::ranges::none_of(lags_, is_chosen), age_.ms};
 }
 
 std::vector<SourcePtr> sources_of(const Plan& plan) {

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "sql/server/session.h"
+#include "sql/server/upstream.h"
 
 namespace highwater::sql {
 
@@ -21,9 +22,11 @@ class AnswerCheck {
   AnswerCheck(Session session, std::span<const PersistentQuery* const> stores, std::vector<SourcePtr> topics = {},
               std::shared_ptr<const Query> select = nullptr);
 
-  // The first three return the warning, in ASCII, or nothing if all is well.
+  // The first four return the warning, in ASCII, or nothing if all is well.
   // Before a pull query reads. Waits for results that are partial, while `goes_on` returns true.
   SqlResult<std::string> before_rows(const std::function<bool()>& goes_on);
+  // Once it has chosen its cut. Is unavailable if a view was partial or wrong at that cut.
+  SqlResult<std::string> read_at(const streams::SharedCut& cut);
   // Afterwards. Is unavailable if a result has become partial meanwhile.
   SqlResult<std::string> after_rows();
   // For a push query, at any time. Also fails if a source that a query wrote was dropped, because no row can follow.
@@ -31,10 +34,15 @@ class AnswerCheck {
   // For a server that has read its partitions for another one, which does not know of faults that are not committed.
   SqlResult<void> after_forwarded_rows();
 
+  // As of the last of those calls.
+  std::optional<std::int64_t> age_ms() const { return age_.ms; }
+
   // For a status: the error or the warning.
   struct Summary {
     std::string text;
     bool is_wrong = false;
+    bool is_overdue = false;  // it is old, although nobody has paused or stopped anything
+    std::optional<std::int64_t> age_ms;
   };
   Summary summary();
 
@@ -53,6 +61,9 @@ class AnswerCheck {
   void follow_state();
   void find_upstream();
   Findings find();
+  void find_age();
+  std::string cause_text(const Lag& lag) const;
+  std::string age_text() const;
   void add_progress(const PersistentQuery& query, const QueryHealth& health, const AnswerWatch::Progress& progress,
                     Findings& found) const;
   void add_faults(const PersistentQuery& query, const Faults& faults, Findings& found) const;
@@ -63,17 +74,23 @@ class AnswerCheck {
   void add_trouble(const Source& input, Findings& found) const;
   bool skips_errors(const Source& source) const;
   std::string subject(const PersistentQuery& query) const;
-  SqlResult<std::string> verdict(const Findings& found) const;
+  SqlResult<std::string> verdict(Findings found) const;
 
   Session session_;
   std::set<std::string> store_ids_;
   std::vector<SourcePtr> topics_;
   std::shared_ptr<const Query> select_;
-  std::optional<Instant> since_;  // of a pull query: its first look at the faults
+  std::optional<Instant> since_;           // of a pull query: its first look at the faults
+  std::optional<streams::SharedCut> cut_;  // the same: that it reads
+  bool is_push_ = false;
   // These follow from the session's state.
-  std::vector<const PersistentQuery*> queries_;
-  std::vector<const Source*> inputs_;  // that no query writes, one for each topic
-  bool is_ksql_ = false;               // the reader and all the queries have ksqlDB's dialect, which skips records
+  Upstream upstream_;
+  bool is_ksql_ = false;  // the reader and all the queries have ksqlDB's dialect, which skips records
+  // These are from the last find().
+  Findings found_;
+  streams::CutNumber floor_ = 0;  // at earlier cuts, a view that it reads was partial or wrong
+  std::vector<Lag> lags_;
+  AnswerAge age_;
 };
 
 std::vector<SourcePtr> sources_of(const Plan& plan);

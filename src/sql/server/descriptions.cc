@@ -56,13 +56,18 @@ Json describe_waits(const QueryStatus& status) {
 }
 
 // What a reader of its result is told.
-Json condition_json(const Session& session, const PersistentQuery& query) {
-  if (!query.target && !query.id.empty())
-    return text_or_null(AnswerCheck(session, {}, sources_of(*query.plan)).summary().text);
-  const auto running = session.engine().queries().find(query.id);
-  if (running == session.engine().queries().end()) return {};
-  const PersistentQuery* own = &running->second;
-  return text_or_null(AnswerCheck(session, {&own, 1}).summary().text);
+void add_answer(const Session& session, const PersistentQuery& query, Json& json) {
+  AnswerCheck::Summary answer;
+  if (!query.target && !query.id.empty()) {
+    answer = AnswerCheck(session, {}, sources_of(*query.plan)).summary();
+    answer.age_ms.reset();  // the lag of a push query itself is unknown
+  } else if (const auto running = session.engine().queries().find(query.id);
+             running != session.engine().queries().end()) {
+    const PersistentQuery* own = &running->second;
+    answer = AnswerCheck(session, {&own, 1}).summary();
+  }
+  json.add("condition", text_or_null(answer.text));
+  json.add("ageMs", answer.age_ms ? Json(*answer.age_ms) : Json());
 }
 
 void add_replacement(const Session& session, const PersistentQuery& query, Json& json) {
@@ -85,8 +90,8 @@ Json query_summary(const Session& session, const PersistentQuery& query, const Q
                             {"orphaned", owner_has_left(query)},
                             {"state", status.state},
                             {"problem", problem_json(query, status)},
-                            {"condition", condition_json(session, query)},
                             {"waits", describe_waits(status)}});
+  add_answer(session, query, json);
   add_counts(status, json);
   add_replacement(session, query, json);
   return json;
@@ -155,7 +160,6 @@ SqlResult<Json> query_description(const Session& session, const PersistentQuery&
                             {"topology", description->text()},
                             {"delays", delays_json(topology.delays)},
                             {"rules", query.plan->rules.text()},
-                            {"condition", condition_json(session, query)},
                             {"executionPlan", query.plan->text()},
                             {"queryType", query.target ? "PERSISTENT" : "PUSH"},
                             {"creator", text_or_null(query.creator)},
@@ -169,6 +173,7 @@ SqlResult<Json> query_description(const Session& session, const PersistentQuery&
   for (const auto& [alias, source] : query.plan->analysis.sources) sources.push(source->name);
   Json& properties = json.add("overriddenProperties", Json::object());
   for (const auto& [name, value] : query.properties) properties.add(name, value);
+  add_answer(session, query, json);
   add_health(status, json);
   add_replacement(session, query, json);
   json.add("problem", problem_json(query, status));

@@ -323,7 +323,13 @@ class QueryRequest {
       HW_ASSIGN(condition_, check.before_rows(goes_on));
       HW_ASSIGN(cut_, choose_cut(session_, {stores, topics, is_lookup_, reads_standbys(), deadline_, goes_on}));
     }
-    HW_TRY(writer.start(std::move(columns), ResultWriter::Delivery::buffered, notice_of(stores)));
+    if (cut_.shared) {
+      HW_ASSIGN(condition_, check.read_at(*cut_.shared));
+    }
+    http::Headers headers = notice_of(stores);
+    if (const std::optional<std::int64_t> age = check.age_ms())
+      headers.push_back({"Highwater-Age-Ms", std::to_string(*age)});
+    HW_TRY(writer.start(std::move(columns), ResultWriter::Delivery::buffered, std::move(headers)));
     HW_TRY(read_rows());
     if (is_forwarded()) {
       HW_TRY(check.after_forwarded_rows());

@@ -25,10 +25,6 @@ constexpr std::int64_t prompt_view_ms = 3'000;
 constexpr kafka::Milliseconds cut_retry_step{10};
 constexpr int retries_while_stopped = 12;
 
-ResultId result_id(const Session& session, const PersistentQuery& query) {
-  return {application_id(session.backend.settings, query), static_cast<std::int64_t>(query.plan->revision)};
-}
-
 // 0 if it has none.
 CutNumber newest_cut_of(const CutMachine& machine, const ResultId& result) {
   return machine.newest_shared({&result, 1}).value_or(streams::SharedCut()).number;
@@ -47,7 +43,7 @@ std::string find_stopped(const Session& session, std::vector<const PersistentQue
   const streams::CutLog& cuts = session.backend.cuts;
   for (std::size_t i = 0; i < queries.size(); ++i) {
     const PersistentQuery& query = *queries[i];
-    const ResultId result = result_id(session, query);
+    const ResultId result = result_id(session.backend.settings, query);
     if (!cuts.is_member(result.application) ||
         cuts.read([&](const CutMachine& it) { return newest_cut_of(it, result) >= std::min(cut, it.newest().number); }))
       continue;
@@ -87,7 +83,7 @@ class CutChoice {
  private:
   void add(const PersistentQuery* query) {
     if (query == nullptr || std::ranges::count(cut_.queries, query) > 0) return;
-    ResultId result = result_id(session_, *query);
+    ResultId result = result_id(session_.backend.settings, *query);
     if (!cuts_.is_member(result.application)) return;
     results_.push_back(std::move(result));
     cut_.queries.push_back(query);
@@ -168,7 +164,7 @@ class CutChoice {
     if (!cut_.shared) return;
     std::vector<ResultId> all, running;
     for (const auto& [id, query] : session_.engine().queries()) {
-      ResultId result = result_id(session_, query);
+      ResultId result = result_id(session_.backend.settings, query);
       if (!cuts_.is_member(result.application)) continue;
       if (stopped_predicate(session_, query).empty()) running.push_back(result);
       all.push_back(std::move(result));
@@ -312,7 +308,7 @@ bool CutRetry::prepare(const Session& session, const ReadCut& lost, Instant dead
   if (!lease_) {
     streams::LeasedCuts leased;
     for (const PersistentQuery* query : lost.queries)
-      leased[result_id(session, *query).application] = {streams::NeededStops::any_older};
+      leased[result_id(session.backend.settings, *query).application] = {streams::NeededStops::any_older};
     lease_ = session.backend.cuts.lease(std::move(leased));
   }
   session.read_point->keep(nullptr);

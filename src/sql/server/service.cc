@@ -16,6 +16,7 @@
 #include "sql/server/renewal.h"
 #include "sql/server/statements.h"
 #include "sql/server/topic_uses.h"
+#include "sql/server/upstream.h"
 
 namespace highwater::sql {
 namespace {
@@ -71,6 +72,7 @@ class SqlService final : public services::Service {
   void write_metrics(metrics::TextWriter& out) override {
     backend_.queries.write_metrics(out);
     backend_.stalls.write_metrics(out);
+    write_age_metrics(backend_, out);
     backend_.open_queries.write_metrics(out);
     backend_.processing_log.write_metrics(out);
     out.counter("highwater_sql_stray_records_total",

@@ -77,7 +77,7 @@ Backend::Backend(ServerSettings read_settings, ClientsPtr own, services::Context
       servers(settings, context.log()),
       cuts(cut_log_options(settings, context.log())),
       queries(settings, commands, processing_log, servers, cuts, context.log()),
-      stalls(commands, queries),
+      stalls(commands, queries, cuts),
       open_queries(settings),
       push_state{settings.push_state_bytes} {}
 

@@ -43,7 +43,7 @@ struct Backend {
   streams::CutLog cuts;
   PersistentQueries queries;
   Replacements replacements{settings, commands, queries, servers, own_clients, context.log()};
-  AnswerWatch answers{settings, commands, queries, own_clients, context.log()};
+  AnswerWatch answers{settings, commands, queries, cuts, own_clients, context.log()};
   CaptureWatch captures{settings,
                         commands,
                         queries,

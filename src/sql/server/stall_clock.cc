@@ -3,13 +3,17 @@
 #include <algorithm>
 #include <utility>
 
+#include "streams/runtime/progress_tracker.h"
+
 namespace highwater::sql {
 namespace {
 
-bool has_pending_work(const QueryReport& report) {
-  const streams::Status& status = report.status;
-  if (report.life.state != supervisor::State::running || status.state != streams::State::running) return true;
-  // Rows that wait to be sorted count as lag until later input releases them.
+bool is_working(const QueryReport& report) {
+  return report.life.state == supervisor::State::running && report.status.state == streams::State::running;
+}
+
+// Rows that wait to be sorted count as lag until later input releases them.
+bool has_backlog(const streams::Status& status) {
   return status.lag > 0 && std::ranges::count(status.held, streams::Held::Cause::sorting, &streams::Held::cause) == 0;
 }
 
@@ -20,7 +24,7 @@ Duration StallClock::observe(const QueryReport& report, std::string_view state, 
   const streams::Status& status = report.status;
   const std::uint64_t work = status.consumed + status.restored;
   if (std::exchange(work_, work) != work) since_.reset();
-  if (!should_run || !has_pending_work(report))
+  if (!should_run || (is_working(report) && !has_backlog(status)))
     since_.reset();
   else if (!since_)
     since_ = now.instant;
@@ -30,6 +34,30 @@ Duration StallClock::observe(const QueryReport& report, std::string_view state, 
   for (const streams::Wait& wait : status.waits)
     if (status.waiting > 0) longest = std::max(longest, Duration::from_ms(now.wall.ms - wait.since));
   return longest;
+}
+
+LagClock::Reading LagClock::observe(const QueryReport& report, std::string_view state, Instant now) {
+  if (state != "RUNNING" || is_working(report))
+    rebalances_since_.reset();
+  else if (!rebalances_since_)
+    rebalances_since_ = now;
+  kafka::Offsets positions, ends;
+  for (const streams::TaskStatus& task : report.status.tasks) {
+    for (const streams::InputStatus& input : task.inputs) {
+      if (task.role != streams::TaskStatus::Role::active || input.position >= input.end) continue;
+      positions[input.partition] = input.position;
+      ends[input.partition] = input.end;
+    }
+  }
+  const auto is_unread = [&](const auto& end) {
+    const auto position = positions.find(end.first);
+    return position != positions.end() && position->second < end.second;
+  };
+  const bool lags = state == "RUNNING" && has_backlog(report.status) && !ends.empty();
+  std::erase_if(backlogs_, [&](const Backlog& it) { return !lags || std::ranges::none_of(it.ends, is_unread); });
+  if (lags) backlogs_.push_back({now, std::move(ends)});
+  streams::thin_out(backlogs_);
+  return {now - rebalances_since_.value_or(now), now - (backlogs_.empty() ? now : backlogs_.front().seen)};
 }
 
 }  // namespace highwater::sql

@@ -60,5 +60,21 @@ TEST_CASE("a task that waits with records stalls its query while other tasks wor
   CHECK(query.stalled_at(5) == 0);
 }
 
+TEST_CASE("a backlog is as old as the first report whose input is still unread") {
+  WatchedQuery query;
+  LagClock clock;
+  const auto backlog_at = [&](std::int64_t seconds, std::int64_t position, std::int64_t end) {
+    query.report.status.lag = end - position;
+    query.report.status.tasks = {{.inputs = {{{"orders", 0}, position, position, end}}}};
+    return clock.observe(query.report, "RUNNING", Instant{} + Duration::from_seconds(seconds)).backlog.ms() / 1000;
+  };
+  CHECK(backlog_at(0, 0, 100) == 0);
+  CHECK(backlog_at(10, 50, 200) == 10);
+  CHECK(backlog_at(30, 100, 300) == 20);
+  CHECK(backlog_at(40, 305, 310) == 0);
+  CHECK(backlog_at(90, 310, 310) == 0);
+  CHECK_FALSE(clock.is_running());
+}
+
 }  // namespace
 }  // namespace highwater::sql

@@ -6,6 +6,7 @@ namespace highwater::sql {
 namespace {
 
 constexpr kafka::Milliseconds stall_check_interval{5000};
+constexpr kafka::Milliseconds lag_check_interval{1000};  // while something is behind
 
 }  // namespace
 
@@ -17,15 +18,33 @@ void Stalls::start(const kafka::Runtime& runtime) {
 kafka::Milliseconds Stalls::look() {
   if (!commands_.replayed()) return stall_check_interval;
   const LogStatePtr state = commands_.state();
-  for (const auto& [id, query] : state->engine.queries()) duration(query, queries_.report(query));
+  const bool lacks_cuts = cuts_.trouble().has_value();
+  bool is_behind = lacks_cuts;
+  for (const auto& [id, query] : state->engine.queries()) {
+    const QueryReport report = queries_.report(query);
+    duration(query, report);
+    const std::lock_guard lock(mutex_);
+    Clocks& clocks = clocks_[id];
+    clocks.reading = clocks.lag.observe(report, state_name(query, report), io::read_monotonic());
+    is_behind = is_behind || clocks.lag.is_running();
+  }
+  const Instant now = io::read_monotonic();
   const std::lock_guard lock(mutex_);
+  lacks_cuts_since_ = lacks_cuts ? std::optional(lacks_cuts_since_.value_or(now)) : std::nullopt;
+  without_cuts_ = now - lacks_cuts_since_.value_or(now);
   std::erase_if(clocks_, [&](const auto& entry) { return !state->engine.queries().contains(entry.first); });
-  return stall_check_interval;
+  return is_behind ? lag_check_interval : stall_check_interval;
 }
 
 Duration Stalls::duration(const PersistentQuery& query, const QueryReport& report) {
   const std::lock_guard lock(mutex_);
-  return clocks_[query.id].observe(report, state_name(query, report), {io::read_monotonic(), io::read_wall()});
+  return clocks_[query.id].stall.observe(report, state_name(query, report), {io::read_monotonic(), io::read_wall()});
+}
+
+Stalls::Delays Stalls::delays_of(const PersistentQuery& query) const {
+  const std::lock_guard lock(mutex_);
+  const auto found = clocks_.find(query.id);
+  return {found == clocks_.end() ? LagClock::Reading() : found->second.reading, without_cuts_};
 }
 
 void Stalls::write_metrics(metrics::TextWriter& out) {

@@ -3,10 +3,18 @@
 #include <algorithm>
 
 #include "sql/pgwire/catalog/system_catalog.h"
+#include "sql/server/conditions.h"
 #include "sql/server/statements.h"
 
 namespace highwater::sql {
 namespace {
+
+std::optional<pg::Snapshot::Answer> answer_of(const Session& session, const Source& source) {
+  const PersistentQuery* query = source.kind == SourceKind::table ? session.engine().query_of(source.name) : nullptr;
+  if (query == nullptr) return std::nullopt;
+  AnswerCheck::Summary summary = AnswerCheck(session, {&query, 1}).summary();
+  return pg::Snapshot::Answer{summary.age_ms, std::move(summary.text)};
+}
 
 SqlResult<void> add_sources(const Session& session, bool needs_rights, pg::Snapshot& snapshot) {
   HW_ASSIGN(const std::vector<SourcePtr> sources, session.rights().visible_sources());
@@ -20,6 +28,7 @@ SqlResult<void> add_sources(const Session& session, bool needs_rights, pg::Snaps
                  session.engine().source_owner(sources[i]->name));
   HW_ASSIGN(const DefinedFunctions functions, session.visible_functions());
   snapshot.add(functions);
+  snapshot.answer_of = std::bind_front(answer_of, session);
   snapshot.hides_sources = sources.size() < session.engine().catalog().sources.size();
   if (needs_rights) {
     HW_ASSIGN(snapshot.may_create, is_granted(session.require_command_permission()));

@@ -29,13 +29,17 @@ std::optional<usage::Trouble> skipped_records_of(const PersistentQuery& query, c
       fmt::format("For details, run: EXPLAIN {};", query.id)};
 }
 
-// What the readers of a view or a source table are told, and of other queries, why their result is wrong.
+// What the readers of a view or a source table are told. Of other queries: why their result is wrong, or their table
+// old.
 std::optional<usage::Trouble> condition_of(const Session& session, const PersistentQuery& query) {
   const PersistentQuery* own = &query;
-  auto [text, is_wrong] = AnswerCheck(session, {&own, 1}).summary();
-  if (text.empty() || (!is_wrong && !query.target->is_view && !query.target->read_only)) return std::nullopt;
-  if (text.ends_with('.')) text.pop_back();
-  return usage::Trouble{"incomplete", text, fmt::format("For details, run: EXPLAIN {};", query.id)};
+  AnswerCheck::Summary answer = AnswerCheck(session, {&own, 1}).summary();
+  const bool is_old = answer.is_overdue && query.target->kind == SourceKind::table;
+  if (answer.text.empty() || (!answer.is_wrong && !is_old && !query.target->is_view && !query.target->read_only))
+    return std::nullopt;
+  if (answer.text.ends_with('.')) answer.text.pop_back();
+  return usage::Trouble{is_old ? "old" : "incomplete", answer.text,
+                        fmt::format("For details, run: EXPLAIN {};", query.id)};
 }
 
 usage::Dependent use_of_server(const ServerSettings& settings, const Engine& engine,
@@ -129,8 +133,11 @@ SqlResult<Json> report_uses(Backend& backend, const http::ExchangePtr& exchange)
     const QueryStatus status = statuses.of(query);
     dependent.state = lower_case(status.state);
     dependent.trouble = usage::parse_trouble(problem_json(query, status));
-    if (!dependent.trouble) dependent.trouble = skipped_records_of(query, status);
-    if (!dependent.trouble) dependent.trouble = condition_of(session, query);
+    if (!dependent.trouble) {
+      std::optional<usage::Trouble> told = condition_of(session, query);
+      if (!told || told->condition != "old") dependent.trouble = skipped_records_of(query, status);
+      if (!dependent.trouble) dependent.trouble = std::move(told);
+    }
     dependent.warning = usage::parse_trouble(backend.owners.work_warning(query));
   }
   usage::restrict_to(describable, dependents);

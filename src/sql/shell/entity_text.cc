@@ -38,6 +38,7 @@ std::string plain(const Json& value) {
 // Times of events are sent as milliseconds since 1970.
 std::string member_text(const Json& object, std::string_view member) {
   const std::optional<std::int64_t> number = object[member].as_int();
+  if (number && member == "ageMs") return fmt::format("{:.1f} s", static_cast<double>(*number) / 1000);
   const bool is_time = number && (member == "timestamp" || member.ends_with("Time"));
   return is_time ? datetime::format_iso_timestamp(*number) + "Z" : plain(object[member]);
 }
@@ -152,6 +153,7 @@ std::string queries_text(const Json& list) {
   return table(shown, {{"Query ID", "id"},
                        {"Type", "queryType"},
                        {"Status", "state"},
+                       {"Age", "ageMs"},
                        {"Sink", "sinks"},
                        {"Query", "queryString"}}) +
          notes;
@@ -200,6 +202,7 @@ std::string query_text(const Json& query) {
                        {"Its progress", "replacementProgress"},
                        {"Last progress", "lastProgressTime"},
                        {"Last error", "lastError"},
+                       {"Age", "ageMs"},
                        {"Condition", "condition"},
                        {"Rules", "rules"},
                        {"Guarantee", "processingGuarantee"},

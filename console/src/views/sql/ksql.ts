@@ -41,7 +41,8 @@ export interface QuerySummary extends Replaceable {
   sinks: string[];
   creator?: string | null; // the owner; only with login
   orphaned?: boolean; // the owner has left
-  condition?: string | null; // why its result may be wrong
+  condition?: string | null; // why its result may be wrong or old
+  ageMs?: number | null; // of its result
   waits?: Wait[];
   droppedRecords?: Record<string, number>;
 }
@@ -49,6 +50,7 @@ export interface QuerySummary extends Replaceable {
 export interface QueryDescription extends Replaceable {
   problem?: WorkProblem | null;
   condition?: string | null;
+  ageMs?: number | null;
   id: string;
   statementText: string;
   queryType: string;

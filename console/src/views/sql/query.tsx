@@ -8,6 +8,7 @@ import { Warnings } from "../../components/outcome";
 import { Badge, Card, Empty, Loaded, Page } from "../../components/page";
 import { State, WorkProblem } from "../../components/state";
 import { Table } from "../../components/table";
+import { duration } from "../../format";
 import { href, Link, navigate, Params } from "../../router";
 import { SqlText } from "./input";
 import { change, QueryDescription, QuerySummary, useStatement } from "./ksql";
@@ -26,7 +27,13 @@ const ownerColumn = {
 const answerColumn = {
   title: "Answer",
   value: (query: QuerySummary) => query.condition ?? "",
-  cell: ({ condition }: QuerySummary) => condition && <span title={condition}>May be wrong</span>,
+  cell: ({ condition }: QuerySummary) => condition && <span title={condition}>Old or wrong</span>,
+};
+
+const ageColumn = {
+  title: "Age",
+  value: (query: QuerySummary) => query.ageMs ?? -1,
+  cell: (query: QuerySummary) => duration(query.ageMs),
 };
 
 const replacementColumn = {
@@ -61,6 +68,7 @@ export function QueryTable({ queries }: { queries: QuerySummary[] }) {
             <QueryState state={state} problem={problem} hosts={Object.keys(statusCount ?? {})} />
           ),
         },
+        ageColumn,
         ...(queries.some(ownerOf) ? [ownerColumn] : []),
         ...(queries.some((query) => query.condition) ? [answerColumn] : []),
         ...(queries.some((query) => query.replacement) ? [replacementColumn] : []),
@@ -137,7 +145,7 @@ function QueryPage({ id }: { id: string }) {
   );
 }
 
-function Related({ query: { sources, sinks, consumerGroupId, creator } }: { query: QueryDescription }) {
+function Related({ query: { sources, sinks, consumerGroupId, creator, ageMs } }: { query: QueryDescription }) {
   const links = (names: string[]) =>
     [...new Set(names)].map((name, i) => (
       <span key={name}>
@@ -150,6 +158,7 @@ function Related({ query: { sources, sinks, consumerGroupId, creator } }: { quer
       Reads {links(sources)}
       {sinks.length > 0 && <> · writes {links(sinks)}</>}
       {creator && ` · owned by ${ownerName(creator)}`}
+      {ageMs != null && ` · age ${duration(ageMs)}`}
       {consumerGroupId && (
         <>
           {" · "}

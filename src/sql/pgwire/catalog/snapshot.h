@@ -3,6 +3,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
@@ -44,6 +45,12 @@ class Snapshot {
     std::string description() const;
   };
 
+  // What a read of a table would be told.
+  struct Answer {
+    std::optional<std::int64_t> age_ms;
+    std::string condition;
+  };
+
   explicit Snapshot(Properties session);
 
   // An OID follows from the name, so all servers give the same. `owner` may be empty.
@@ -63,6 +70,8 @@ class Snapshot {
   const std::map<Oid, std::string>& roles() const { return roles_; }
   const std::map<Oid, std::shared_ptr<const DefinedFunction>>& functions() const { return functions_; }
 
+  // Nothing if no query maintains the source. It may be null, and may block.
+  std::function<std::optional<Answer>(const Source&)> answer_of;
   bool hides_sources = true;
   bool may_create = false;
   bool has_views_in_information_schema = true;

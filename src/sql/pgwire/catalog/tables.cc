@@ -368,6 +368,13 @@ constexpr SystemTable system_tables[] = {
        if (entry.source->is_view)
          out.add(entry.name, out.owner_of(entry), entry.key_width() > 0, out.snapshot.view_definition(entry));
      }>},
+    {"pg_highwater_answers", 0, "relname name ?, age_ms int8 ?, condition text ?",
+     for_each_source<[](Filler& out, const Entry& entry) {
+       const auto answer = out.snapshot.answer_of ? out.snapshot.answer_of(*entry.source) : std::nullopt;
+       if (!answer) return;
+       out.add(entry.name, answer->age_ms ? Value::integer(serde::Type::int64, *answer->age_ms) : Value(),
+               answer->condition.empty() ? Value() : Value::string(answer->condition));
+     }>},
     {"pg_indexes", 0, "schemaname name public, tablename name ?, indexname name ?, tablespace name, indexdef text ?",
      for_each_key<[](Filler& out, const Entry& entry) {
        out.add(entry.name, entry.key_name(), entry.index_definition());
