@@ -346,6 +346,18 @@ groups:
           description: >-
             `EXPLAIN QUERY;` shows the error. Remove its cause, and run `RESUME QUERY;` so that the query does not wait for its next
             attempt.
+      # A quiet database or topic is not old. A held or failed query has its own alert.
+      - alert: HighwaterQueryOld
+        expr: >-
+          max by (job, query, owner) (highwater_sql_query_age_seconds) > 300
+          unless on (job, query) (highwater_sql_query_held > 0 or highwater_sql_query_failed > 0)
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The result of query {{ $labels.query }} is {{ $value | humanizeDuration }} old."
+          description: >-
+            `EXPLAIN QUERY;` has the cause as its condition. Resume or repair the query or connector that it names, or add a SQL
+            server if a query is behind its input.
       # An idle query has no input that waits, and reports 0.
       - alert: HighwaterQueryStalled
         expr: max by (job, query, owner) (highwater_sql_query_stalled_seconds) > 60

@@ -362,3 +362,12 @@ tests:
       - expr: *firing
         eval_time: 50m
         exp_samples: [{labels: '{alertname="HighwaterQueryStalled"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - {series: 'highwater_sql_query_age_seconds{job="s",instance="w",query="Q"}', values: 0x20 60+60x40}
+      - {series: 'highwater_sql_query_age_seconds{job="s",instance="w",query="UNKNOWN"}', values: -1x60}
+    promql_expr_test:
+      - *quiet
+      - expr: *firing
+        eval_time: 50m
+        exp_samples: [{labels: '{alertname="HighwaterQueryOld"}', value: 1}]

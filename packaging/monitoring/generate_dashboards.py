@@ -185,6 +185,7 @@ def pipelines() -> dashboard.Dashboard:
         "Queries": [
             top("Records read", rate("highwater_sql_query_consumed_total", jobs), "cps", "query"),
             top("Lag in records", of("sql_query_lag"), "short", "query"),
+            top("Age of results", of("sql_query_age_seconds"), "s", "query", "max"),
             top("Time without progress", of("sql_query_stalled_seconds"), "s", "query", "max")]}, job)
 
 
