@@ -119,6 +119,30 @@ class Old(ViewsTest):
         self.assertTrue(all(isinstance(row, list) for row in rows), rows)
         self.assertIn("DOUBLED was dropped", error["message"])
 
+    def test_an_answer_has_an_age_and_warns_while_a_server_hangs(self):
+        settings = {"ksql.streams.consumer.session.timeout.ms": 600_000}
+        other = self.start(settings)
+        self.sql = self.start(settings)
+        self.ksql(stream("aging", 2))
+        query = self.create("CREATE MATERIALIZED VIEW aged AS SELECT k, COUNT(*) AS n FROM aging GROUP BY k;")
+        eventually("shared tasks", lambda: all(self.ksql(f"EXPLAIN {query};", it)[0]["queryDescription"]["tasksMetadata"] for it in (self.sql, other)))
+        listed = "SELECT age_ms, condition FROM pg_highwater_answers WHERE relname = 'aged'"
+        self.await_answer(listed, ["0", None])
+        eventually("the header", lambda: self.sql.post("/query", {"ksql": "SELECT * FROM aged;"}).headers.get("Highwater-Age-Ms") == "0")
+        self.assertRegex(self.shell(f"highwater sql --url {self.sql.url} -e 'SHOW QUERIES;'"), r"(?s)Age.*RUNNING.* \d+\.\d s")
+        other.process.send_signal(signal.SIGSTOP)
+        try:
+            self.insert("aging", [("a", 1)])
+            [[age, warning]] = self.await_outcome(listed, lambda rows, *_: "is behind" in (rows[0][1] or ""))[0]
+            self.assertGreater(int(age), 10_000)
+            self.assertRegex(warning, rf"^The answer may be old. Query {query} is behind its input. The answer's age is \d+ s.$")
+            self.assertRegex(self.sql.get("/metrics").text, rf'highwater_sql_query_age_seconds{{query="{query}"[^}}]*}} \d\d')
+            self.assertIn(f"{query} is old: ", self.shell(f"highwater status --bootstrap-server {self.platform.bootstrap} --sql {self.sql.url}", 2))
+        finally:
+            other.process.send_signal(signal.SIGCONT)
+        self.await_answer("SELECT n FROM aged", ["1"])
+        self.await_answer(listed, ["0", None])
+
     def test_a_pending_replacement_is_listed(self):
         self.start()
         query = self.create_views("pending")
