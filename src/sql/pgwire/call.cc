@@ -83,7 +83,7 @@ std::optional<Call> Call::decode(std::string_view bytes) {
             std::string(in.sized().value_or("")),
             read_properties(in),
             read_properties(in)};
-  if (!in.is_complete() || call.kind > Kind::execute) return std::nullopt;
+  if (!in.is_complete() || call.kind > Kind::commit) return std::nullopt;
   return call;
 }
 

@@ -1,14 +1,15 @@
 // What a connection asks the server to do with one statement. The reply is a sequence of messages:
 //
 //   ParameterDescription, RowDescription or NoData     a description ends here
-//   DataRow, NoticeResponse, the two messages below    any number
+//   DataRow, NoticeResponse, the messages below        any number
 //   CommandComplete                                    the tag SELECT lacks its count
 //
-// An ErrorResponse ends it at any point. The reply to a login is a CommandComplete.
+// An ErrorResponse ends it at any point. The reply to a login or a commit has no description.
 #pragma once
 
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <span>
 #include <string>
@@ -25,6 +26,10 @@ namespace highwater::sql::pg {
 inline constexpr char properties_message = '=';
 // Has a SettingChange, and does not reach the client either.
 inline constexpr char setting_message = '~';
+// Nor do these two, which may also precede the description: the statement's rows wait for the commit, and all rows that
+// waited have been written.
+inline constexpr char deferred_message = '+';
+inline constexpr char committed_message = '!';
 
 // By set_config().
 struct SettingChange {
@@ -52,7 +57,16 @@ struct Arguments {
 };
 
 struct Call {
-  enum class Kind : std::uint8_t { login, describe, execute };
+  enum class Kind : std::uint8_t {
+    login,
+    describe,
+    execute,
+    declare,  // describes the query of a cursor, and chooses its cut
+    fetch,    // executes that query
+    commit,
+  };
+  // In its transaction. Outside a block, that consists of the statements up to ReadyForQuery.
+  enum class Place : std::uint8_t { block, batch, end_of_batch };
 
   Kind kind = Kind::login;
   std::string statement = {};
@@ -62,6 +76,10 @@ struct Call {
   std::string expected_columns = {};  // column_signature() of the description that the client relies on, if any
   Properties settings = {};           // PostgreSQL's
   Properties properties = {};         // the engine's
+  // The rest is for the host, and is not encoded.
+  Place place = Place::block;
+  bool repeats_reads = false;           // all reads of its transaction use one cut
+  std::shared_ptr<void> snapshot = {};  // of a fetch: see Reply::snapshot()
 
   std::string encode() const;
   static std::optional<Call> decode(std::string_view bytes);

@@ -19,7 +19,13 @@ constexpr char cancelled_text[] = "The statement was cancelled.";
 
 // The reply that is being passed to the client.
 struct Transfer {
-  enum class Goal : std::uint8_t { prepare, describe_statement, describe_portal, execute };
+  enum class Goal : std::uint8_t {
+    prepare,
+    describe_statement,
+    describe_portal,
+    execute,
+    commit,  // of a batch, without a statement from the client
+  };
 
   PortalPtr portal;
   Goal goal = Goal::execute;
@@ -29,8 +35,19 @@ struct Transfer {
   Encoding encoding = Encoding::utf8;
   std::vector<PgColumn> columns = {};  // unless that is UTF-8
   std::optional<CopyWriter> copy = {};
+  Call::Place place = Call::Place::block;
+  bool repeats_reads = false;
+  bool is_deferred = false;
+  std::optional<SessionState> after_commit = {};  // of a COMMIT that the server carries out
 
-  bool changes() const { return goal == Goal::execute && portal->statement->kind == StatementClass::change; }
+  bool commits() const { return goal == Goal::commit || after_commit; }
+  bool changes() const {
+    return commits() || (goal == Goal::execute && portal->statement->kind == StatementClass::change);
+  }
+  // If so, a failure that the server cannot explain may have left an effect.
+  bool writes() const {
+    return changes() && (commits() || place == Call::Place::end_of_batch || !changes_rows(portal->statement->text));
+  }
 };
 
 // A statement that the server has not planned yet. If it cannot, Parse has failed.
@@ -137,14 +154,14 @@ class ServerConnection final : public Connection {
 
   void pass_error(const Message& report) {
     const bool ends_block = transfer_ && transfer_->portal->statement->kind == StatementClass::ends_block;
-    std::string outcome = ends_block ? "" : session_.remaining_changes();
+    std::string outcome = ends_block && !transfer_->commits() ? "" : session_.remaining_changes();
     const std::string_view code = code_of(report);
     if (unchecked_ && is_of_statement(code)) {
       prepared_.close_statement(unchecked_->name);
       unchecked_.reset();
     }
     complete_parse();
-    if (transfer_ && transfer_->changes() && (code == sqlstate::system_error || code == sqlstate::internal_error)) {
+    if (transfer_ && (code == sqlstate::system_error || code == sqlstate::internal_error) && transfer_->writes()) {
       session_.note_change(SessionState::Outcome::unknown);
       outcome = fmt::format("The statement may have taken effect.{}{}", outcome.empty() ? "" : " ", outcome);
     }
@@ -155,6 +172,10 @@ class ServerConnection final : public Connection {
     if (transfer_ && transfer_->portal->source)
       transfer_->portal->source->fail({sqlstate::wrong_state, "An earlier FETCH or MOVE of this cursor has failed."});
     if (transfer_) prepared_.close_portal(transfer_->portal);
+    if (transfer_ && transfer_->commits()) {
+      session_.abort();
+      prepared_.roll_back_cursors(0);
+    }
     transfer_.reset();
     session_.note_error();
     skips_to_sync_ = true;
@@ -175,10 +196,26 @@ class ServerConnection final : public Connection {
 
   Encoding encoding() const { return client_encoding(session_.settings()); }
 
+  // Outside a block, the statements since ReadyForQuery are one transaction.
+  PgResult<void> end_batch() {
+    if (session_.is_in_block() || session_.deferred_changes() == 0) {
+      send_ready();
+      return {};
+    }
+    script_ = Script();  // so that ReadyForQuery also follows an error
+    HW_TRY(script_->assign("COMMIT", Encoding::utf8));
+    HW_ASSIGN(const PreparedPtr statement, prepared_.take_statement(*script_));
+    const auto portal = std::make_shared<Portal>(Portal{statement});
+    transfer_ = Transfer{portal, Goal::commit};
+    start(*portal, Call::Kind::commit, *transfer_);
+    return {};
+  }
+
   void send_ready() {
     script_.reset();
     skips_to_sync_ = is_cancelled_ = false;
     session_.note_ready();
+    if (!session_.is_in_block()) host_.end_transaction();
     prepared_.leave_blocks(session_.depth());
     if (reported_ != session_.settings()) {
       std::string changes;
@@ -200,6 +237,10 @@ class ServerConnection final : public Connection {
     const std::optional<Message> message = first_message(input_.view());
     awaited_bytes_ = message ? 0 : *size;
     if (!message) return false;
+    // The next message tells whether the statement is a whole transaction, which needs no cut to be held.
+    if (message->type == 'E' && message->whole.size() == input_.view().size() && !session_.is_in_block() &&
+        session_.repeats_reads() && wants_input())
+      return false;
     input_.consume(message->whole.size());
     HW_TRY(handle(*message));
     return true;
@@ -226,8 +267,7 @@ class ServerConnection final : public Connection {
       case 'C':
         return close_named(in);
       case 'S':
-        send_ready();
-        return {};
+        return end_batch();
       case 'X':
         is_closed_ = true;
         return {};
@@ -278,7 +318,7 @@ class ServerConnection final : public Connection {
     HW_ASSIGN(const PreparedPtr statement, prepared_.take_statement(*script_));
     if (statement->kind == StatementClass::empty) {
       if (statement->characters_before == 0) append_message(out_, 'I');
-      send_ready();
+      HW_TRY(end_batch());
       return true;
     }
     if (statement->parameters > 0) return pg_error(sqlstate::undefined_parameter, "A simple query has no parameters.");
@@ -345,6 +385,8 @@ class ServerConnection final : public Connection {
     if (const int ms = whole_number<int>(session_.settings().at("statement_timeout")).value_or(0); ms > 0)
       transfer.deadline = now_ + Duration::from_ms(ms);
     if (statement.declare && transfer.goal == Goal::execute) HW_TRY(check_declaration(*statement.declare));
+    if (transfer.goal == Goal::execute && statement.kind >= StatementClass::read)
+      HW_TRY(place_in_transaction(transfer));
     portal.last_read = now_;
     // The rows of a suspended portal keep the encoding that it began with.
     if (portal.phase == Portal::Phase::bound) portal.encoding = encoding();
@@ -358,20 +400,34 @@ class ServerConnection final : public Connection {
     }
     transfer_ = std::move(transfer);
     if (std::exchange(portal.phase, Portal::Phase::started) != Portal::Phase::bound) return {};
-    if (statement.kind < StatementClass::read) return reply_here(portal);
-    if (statement.fetch) return begin_fetch(*statement.fetch, portal);
-    start(portal, transfer_->goal == Goal::execute && !statement.declare ? Call::Kind::execute : Call::Kind::describe);
+    if (statement.kind < StatementClass::read) return reply_here(portal, *transfer_);
+    if (statement.fetch) return begin_fetch(*statement.fetch, portal, *transfer_);
+    const Call::Kind kind = statement.declare ? Call::Kind::declare : Call::Kind::execute;
+    start(portal, transfer_->goal == Goal::execute ? kind : Call::Kind::describe, *transfer_);
     return {};
   }
 
-  void start(Portal& portal, Call::Kind kind) {
+  PgResult<void> place_in_transaction(Transfer& transfer) {
+    using enum Call::Place;
+    if (!session_.is_in_block())
+      transfer.place = (script_ ? ends_batch() : input_.view().starts_with('S')) ? end_of_batch : batch;
+    transfer.repeats_reads = session_.repeats_reads() && (transfer.place != end_of_batch || session_.has_queried());
+    if (transfer.repeats_reads && transfer.changes() &&
+        session_.settings().at("transaction_isolation") == "serializable")
+      return pg_error(sqlstate::not_supported,
+                      "A SERIALIZABLE transaction can only read. Use READ COMMITTED for changes.");
+    session_.note_query();
+    return {};
+  }
+
+  void start(Portal& portal, Call::Kind kind, const Transfer& transfer) {
     const Prepared& statement = *portal.statement;
     Properties settings = session_.settings();
     if (portal.cursor) settings["timezone"] = portal.zone;
     portal.reply =
         host_.start({kind, statement.text, statement.characters_before, statement.parameter_types(), portal.arguments,
                      portal.owes_description || !statement.has_rows() ? "" : statement.columns, std::move(settings),
-                     session_.properties()});
+                     session_.properties(), transfer.place, transfer.repeats_reads, std::move(portal.snapshot)});
   }
 
   bool ends_batch() const { return !script_ || first_statement(script_->rest.view()).statement.empty(); }
@@ -383,8 +439,8 @@ class ServerConnection final : public Connection {
     return prepared_.check_new_cursor(cursor.name);
   }
 
-  PgResult<void> begin_fetch(const Fetch& fetch, Portal& portal) {
-    const bool executes = transfer_->goal == Goal::execute;
+  PgResult<void> begin_fetch(const Fetch& fetch, Portal& portal, const Transfer& transfer) {
+    const bool executes = transfer.goal == Goal::execute;
     const PortalPtr cursor = prepared_.find_portal(fetch.cursor).value_or(nullptr);
     if (cursor && !cursor->cursor)
       return pg_error(sqlstate::not_supported, "FETCH and MOVE need a cursor from DECLARE, not a portal from Bind.");
@@ -404,11 +460,11 @@ class ServerConnection final : public Connection {
     arguments.result_formats = own.result_formats;
     cursor->arguments = arguments.encode();
     cursor->phase = Portal::Phase::started;
-    start(*cursor, Call::Kind::execute);
+    start(*cursor, Call::Kind::fetch, transfer);
     return {};
   }
 
-  PgResult<void> reply_here(Portal& portal) {
+  PgResult<void> reply_here(Portal& portal, Transfer& transfer) {
     const Prepared& statement = *portal.statement;
     std::string& reply = portal.received.tail();
     append_parameter_description(reply, statement.parameter_types());
@@ -416,8 +472,18 @@ class ServerConnection final : public Connection {
     if (statement.kind == StatementClass::show) return show(in, portal.arguments, reply);
     append_message(reply, 'n');
     if (statement.kind == StatementClass::empty) append_message(reply, 'I');
-    if (statement.kind == StatementClass::empty || transfer_->goal != Goal::execute) return {};
-    HW_ASSIGN(const std::string tag, statement.kind == StatementClass::release ? release(in) : session_.run(in));
+    if (statement.kind == StatementClass::empty || transfer.goal != Goal::execute) return {};
+    if (session_.deferred_changes() > 0 && session_.status() != 'E' && in.peek().is_any({"commit", "end"})) {
+      SessionState after = session_;
+      HW_TRY(after.run(in));
+      transfer.after_commit = std::move(after);
+      start(portal, Call::Kind::commit, transfer);
+      return {};
+    }
+    const PgResult<std::string> result = statement.kind == StatementClass::release ? release(in) : session_.run(in);
+    // A ROLLBACK that fails for a CREATE still undoes the rows.
+    if (statement.kind == StatementClass::ends_block) follow_block();
+    HW_ASSIGN(const std::string tag, result);
     if (tag == "ROLLBACK") prepared_.roll_back_cursors(session_.depth());
     if (statement.kind == StatementClass::ends_block || tag == "RELEASE") prepared_.leave_blocks(session_.depth());
     if (session_.has_local_settings() && tag == "SET" && ends_batch())
@@ -426,6 +492,10 @@ class ServerConnection final : public Connection {
                      "Outside a transaction block, this SET applies only to the current batch of statements."});
     MessageWriter(reply, 'C').text(tag);
     return {};
+  }
+
+  void follow_block() {
+    session_.is_in_block() ? host_.keep_changes(session_.deferred_changes()) : host_.end_transaction();
   }
 
   PgResult<void> show(PgTokens& in, std::string_view bound, std::string& reply) const {
@@ -481,6 +551,15 @@ class ServerConnection final : public Connection {
       ++portal.position;
       return pass_row(message);
     }
+    if (message.type == deferred_message) {
+      transfer_->is_deferred = true;
+      session_.note_change(SessionState::Outcome::deferred);
+      return {};
+    }
+    if (message.type == committed_message) {
+      session_.note_commit();
+      return {};
+    }
     // Without its values, a parameter is NULL, for which a query may be invalid.
     const bool may_be_valid = message.type == 'E' && transfer_->goal == Goal::prepare &&
                               portal.statement->parameters > 0 &&
@@ -493,6 +572,9 @@ class ServerConnection final : public Connection {
     FieldReader in(message.body);
     if (transfer_->goal == Goal::prepare) {
       transfer_.reset();
+    } else if (transfer_->goal == Goal::commit) {
+      transfer_.reset();
+      send_ready();
     } else if (message.type == 't') {
       portal.statement->types = read_oids(in);
       portal.statement->count();
@@ -555,18 +637,24 @@ class ServerConnection final : public Connection {
   }
 
   void pass_completion(const Message& message, Portal& portal) {
+    const bool is_applied = transfer_->changes() && !transfer_->commits() && !transfer_->is_deferred;
     // A client that disconnects instead of ROLLBACK gets no other sign.
-    if (transfer_->changes() && session_.is_in_block() && !session_.has_changes() && wants(Severity::warning))
-      append_report(out_, Severity::warning,
-                    {sqlstate::warning,
-                     "This server does not support transactions: each change takes effect at once, without COMMIT."});
+    if (is_applied && session_.is_in_block() && !session_.has_changes() && wants(Severity::warning))
+      append_report(
+          out_, Severity::warning,
+          {sqlstate::warning, "This statement takes effect at once. Only INSERT and DELETE wait for COMMIT."});
     if (transfer_->copy) transfer_->copy->end(out_);
     if (FieldReader(message.body).text() == "SELECT") {
       MessageWriter(out_, 'C').text(fmt::format("{} {}", transfer_->copy ? "COPY" : "SELECT", transfer_->rows));
     } else {
       out_ += message.whole;
     }
-    if (transfer_->changes()) session_.note_change(SessionState::Outcome::done);
+    if (is_applied) session_.note_change(SessionState::Outcome::done);
+    if (std::optional<SessionState>& after = transfer_->after_commit) {
+      session_ = std::move(*after);
+      follow_block();
+      prepared_.leave_blocks(0);
+    }
     portal.finish();
     transfer_.reset();
   }

@@ -25,6 +25,8 @@ class Reply {
   virtual PgResult<void> read(std::string& out) = 0;
   // Whether the server has finished its work.
   virtual bool is_complete() const = 0;
+  // After the description of a declaration: keeps the cut that the cursor reads. May be null.
+  virtual std::shared_ptr<void> snapshot() { return nullptr; }
 };
 
 struct Admission {
@@ -40,6 +42,10 @@ class ConnectionHost {
   // After the login.
   virtual PgResult<Admission> admit() = 0;
   virtual void cancel(std::string_view key) = 0;
+  // Drops the deferred changes, except the first ones.
+  virtual void keep_changes(std::size_t count) = 0;
+  // Drops all of them, and releases the transaction's cut.
+  virtual void end_transaction() = 0;
   // Before a connection that has many named statements, portals or cursors adds another.
   virtual PgResult<void> admit_new_state() { return {}; }
 

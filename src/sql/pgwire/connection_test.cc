@@ -100,7 +100,7 @@ TEST_CASE("a cursor starts its query with the first FETCH, and only moves forwar
   Dialogue talk;
   CHECK(talk.query("declare c cursor for select") == "(25P01)/I");
   CHECK(talk.query("declare c cursor with hold for select") == "C/I");
-  CHECK(talk.host.last.kind == Call::Kind::describe);
+  CHECK(talk.host.last.kind == Call::Kind::declare);
   CHECK(talk.query("fetch 2 c; fetch backward 1 c") == "TDDC(0A000)/I");
   CHECK(talk.query("fetch absolute 1 c") == "(0A000)/I");
   CHECK(talk.send(Sent().describe("Pc").parse("fetch all from c").bind().describe("P").execute().sync()) == "T12TDC/I");
@@ -148,13 +148,58 @@ TEST_CASE("the cursors of a connection read ahead only up to their limit") {
 TEST_CASE("a transaction block promises nothing that it cannot keep") {
   Dialogue talk;
   CHECK(talk.query("begin; select; rollback") == "CTDDDCC/I");
-  CHECK(talk.query("begin; insert; rollback") == "CNC(0A000)/I");
-  CHECK(talk.query("begin; insert; savepoint a; set x = 1") == "CNCC(42704)/E");
+  CHECK(talk.query("begin; drop; rollback") == "CNC(0A000)/I");
+  CHECK(talk.query("begin; drop; savepoint a; set x = 1") == "CNCC(42704)/E");
   CHECK(talk.query("select") == "(25P02)/E");
   CHECK(talk.query("rollback to a; commit") == "CC/I");
-  CHECK(talk.query("begin isolation level repeatable read") == "(0A000)/I");
+  CHECK(talk.query("begin isolation level serializable; select; insert") == "CTDDDC(0A000)/E");
+  CHECK(talk.query("rollback") == "C/I");
   CHECK(talk.query("begin read only; insert") == "C(25006)/E");
   CHECK(talk.query("commit; insert; set time zone 'Europe/Nowhere'") == "CC(22023)/I");
+}
+
+TEST_CASE("rows are written at the commit, or not at all") {
+  Dialogue talk;
+  CHECK(talk.query("begin; insert 1; rollback; insert 2; rollback; insert 3; listen") == "CCCCCC(0A000)/I");
+  CHECK(talk.query("begin; insert 4; insert lost") == "CC(58000)/E");
+  CHECK(talk.query("commit") == "C/I");
+  CHECK(talk.query("begin; insert 5; drop; rollback") == "CCNC(0A000)/I");
+  CHECK(talk.send(Sent().parse("insert 6").bind().execute().parse("listen").sync()) == "12C(0A000)/I");
+  CHECK(talk.query("begin; insert 7; savepoint a; delete 8; rollback to a; insert 9; commit x") == "CCCCCC(42601)/E");
+  CHECK(talk.host.written.empty());
+  CHECK(talk.query("rollback to a") == "C/T");
+  CHECK(talk.send(Sent().parse("commit").bind().describe("P").execute().sync()) == "12nC/I");
+  CHECK(talk.query("insert 10; delete 11") == "CC/I");
+  CHECK(talk.query("insert 12; show jit") == "CTDC/I");
+  CHECK(talk.send(Sent().parse("insert 13").bind().execute()) == "12C");
+  CHECK(talk.send(Sent().sync()) == "/I");
+  CHECK(talk.host.written == "insert 7;insert 10;delete 11;insert 12;insert 13;");
+}
+
+TEST_CASE("a commit that fails ends its transaction") {
+  Dialogue talk;
+  CHECK(talk.query("begin; set jit = on; declare c cursor with hold for select; insert doomed; commit; drop") ==
+        "CCCC(58000)/I");
+  CHECK(talk.bytes.contains("Lost. The statement may have taken effect."));
+  CHECK(talk.query("show jit; fetch c") == "TDC(34000)/I");
+  CHECK(talk.bytes.contains("off"));
+  CHECK(talk.send(Sent().parse("insert doomed").bind().execute().describe("S").sync().query("insert")) ==
+        "12Ctn(58000)/IC/I");
+  CHECK(talk.host.written == "insert;");
+}
+
+TEST_CASE("a cut is held for a transaction of several statements, whose level is set before the first") {
+  Dialogue talk;
+  CHECK(talk.query("begin; set transaction isolation level repeatable read; select; reset all") == "CCTDDDCC/T");
+  CHECK(talk.host.holds_cut);
+  CHECK(talk.query("set transaction isolation level read committed") == "(25001)/E");
+  CHECK(talk.query("rollback; begin; select") == "CCTDDDC/T");
+  CHECK(!talk.host.holds_cut);
+  CHECK(talk.query("set default_transaction_isolation = 'serializable'; commit") == "CC/I");
+  CHECK(talk.send(Sent().parse("insert").bind().execute()).empty());
+  CHECK(talk.send(Sent().sync()) == "12C/I");
+  CHECK(talk.query("select wait; select").empty());
+  CHECK(talk.host.holds_cut);
 }
 
 TEST_CASE("a query is cancelled on request and after its timeout, but a change is not") {
@@ -170,15 +215,15 @@ TEST_CASE("a query is cancelled on request and after its timeout, but a change i
   CHECK(talk.wait(9).empty());
 }
 
-TEST_CASE("an error counts the changes that PostgreSQL would roll back") {
+TEST_CASE("an error counts the applied changes that PostgreSQL would roll back") {
   Dialogue talk;
-  CHECK(talk.send(Sent().query("insert").parse("insert").bind().execute().bind().execute().parse("listen").sync()) ==
+  CHECK(talk.send(Sent().query("drop").parse("drop").bind().execute().bind().execute().parse("listen").sync()) ==
         "C/I12C2C(0A000)/I");
   CHECK(talk.bytes.contains("Changes already applied: 2."));
-  CHECK(talk.query("begin; insert; insert; commit; select lost") == "CNCCC(58000)/I");
+  CHECK(talk.query("begin; drop; drop; commit; select lost") == "CNCCC(58000)/I");
   CHECK(!talk.bytes.contains("Lost."));
-  CHECK(talk.query("insert; rollback") == "C(0A000)/I");
-  CHECK(talk.query("begin; insert lost") == "C(58000)/E");
+  CHECK(talk.query("drop; rollback") == "C(0A000)/I");
+  CHECK(talk.query("begin; drop lost") == "C(58000)/E");
   CHECK(talk.bytes.contains("Lost. The statement may have taken effect."));
   CHECK(talk.query("rollback") == "(0A000)/I");
   CHECK(talk.bytes.contains("Changes possibly applied: 1."));

@@ -1,5 +1,5 @@
-// Cursors: DECLARE, FETCH and MOVE. A cursor is a named portal that only moves forward. Its query starts with the first
-// FETCH, which tells the formats of the columns, and then runs at most max_cursor_bytes ahead of the client.
+// Cursors: DECLARE, FETCH and MOVE. A cursor is a named portal that only moves forward. DECLARE chooses its cut. Its
+// query starts with the first FETCH, which tells the formats of the columns, and runs at most max_cursor_bytes ahead.
 #pragma once
 
 #include <cstddef>

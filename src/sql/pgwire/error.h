@@ -24,6 +24,7 @@ inline constexpr std::string_view invalid_parameter_value = "22023";
 inline constexpr std::string_view invalid_text = "22P02";
 inline constexpr std::string_view invalid_binary = "22P03";
 inline constexpr std::string_view untranslatable_character = "22P05";
+inline constexpr std::string_view active_transaction = "25001";
 inline constexpr std::string_view read_only_transaction = "25006";
 inline constexpr std::string_view no_transaction = "25P01";
 inline constexpr std::string_view failed_transaction = "25P02";

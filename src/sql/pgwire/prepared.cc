@@ -184,7 +184,8 @@ void PreparedObjects::add_cursor(const Portal& declaration, std::string_view des
                                                                             .description = std::string(description),
                                                                             .cursor = declared.declare,
                                                                             .zone = declaration.zone,
-                                                                            .depth = depth});
+                                                                            .depth = depth,
+                                                                            .snapshot = declaration.reply->snapshot()});
 }
 
 void PreparedObjects::roll_back_cursors(std::size_t depth) {

@@ -62,9 +62,10 @@ struct Portal {
 
   // The rest is for a cursor.
   std::optional<CursorOptions> cursor = {};
-  std::string zone = {};      // the session's at its declaration
-  std::size_t depth = 0;      // SessionState::depth() of the block or savepoint whose rollback closes it
-  std::int64_t position = 0;  // the rows that it has passed
+  std::string zone = {};                // the session's at its declaration
+  std::size_t depth = 0;                // SessionState::depth() of the block or savepoint whose rollback closes it
+  std::int64_t position = 0;            // the rows that it has passed
+  std::shared_ptr<void> snapshot = {};  // until its query starts
 
   // Nothing if it has not arrived yet. The message is valid until the next call.
   PgResult<std::optional<Message>> take_message();

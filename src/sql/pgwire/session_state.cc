@@ -76,6 +76,14 @@ PgResult<StatementClass> classify(std::string_view statement) {
   return first.is_any({"create", "drop", "alter", "insert", "delete", "terminate", "pause", "resume"}) ? change : read;
 }
 
+bool changes_rows(std::string_view statement) {
+  PgLexer lexer(statement);
+  PgToken token = lexer.next();
+  if (!token.is("insert")) return token.is("delete");
+  while (token.kind != PgToken::Kind::end && !token.is("select")) token = lexer.next();
+  return token.kind == PgToken::Kind::end;
+}
+
 char SessionState::status() const {
   if (has_failed_) return 'E';
   return is_in_block() ? 'T' : 'I';
@@ -87,21 +95,40 @@ std::size_t SessionState::memory_bytes() const {
   return bytes;
 }
 
+bool SessionState::repeats_reads() const { return !settings_.at("transaction_isolation").starts_with("read "); }
+
+void SessionState::note_change(Outcome outcome) {
+  if (outcome == Outcome::done) ++changes_.done;
+  if (outcome == Outcome::unknown) ++changes_.unknown;
+  if (outcome == Outcome::deferred) ++changes_.deferred;
+}
+
 void SessionState::note_error() {
   has_failed_ = is_in_block();
+  if (!has_failed_) changes_.deferred = 0;
   if (committed_) lasting_ = *committed_;
 }
 
+void SessionState::abort() {
+  if (is_in_block()) lasting_ = savepoints_.front().lasting;
+  if (committed_) lasting_ = *committed_;
+  changes_ = {};
+  leave_block();
+}
+
 void SessionState::note_ready() {
-  if (!is_in_block()) changes_ = {};
+  if (is_in_block()) return;
+  changes_ = {};
+  has_queried_ = false;
   if (committed_) leave_block();
 }
 
 void SessionState::reset() {
-  const std::string read_only = settings_.at("transaction_read_only");
-  settings_ = lasting_ = initial_;
+  const Properties before = std::exchange(settings_, initial_);
+  lasting_ = initial_;
   committed_.reset();
-  if (is_in_block()) settings_["transaction_read_only"] = read_only;
+  if (is_in_block())
+    for (const char* mode : {"transaction_isolation", "transaction_read_only"}) settings_[mode] = before.at(mode);
   properties_.clear();
 }
 
@@ -172,6 +199,8 @@ PgResult<std::string> SessionState::end(PgTokens& in) {
 void SessionState::leave_block() {
   savepoints_.clear();
   committed_.reset();
+  has_queried_ = false;
+  lasting_["transaction_isolation"] = lasting_.at("default_transaction_isolation");
   lasting_["transaction_read_only"] = lasting_.at("default_transaction_read_only");
   settings_ = lasting_;
 }
@@ -255,9 +284,20 @@ PgResult<void> SessionState::set_modes(PgTokens& in, Scope scope) {
   return {};
 }
 
+PgResult<void> SessionState::check_mode_change(const std::string& name, const std::string& value) const {
+  if ((!has_queried_ && depth() <= 1) || settings_.at(name) == value) return {};
+  if (name == "transaction_isolation")
+    return pg_error(sqlstate::active_transaction, "The isolation level must be set before any query or savepoint.");
+  if (name == "transaction_read_only" && value == "off")
+    return pg_error(sqlstate::active_transaction, "READ WRITE must be set before any query or savepoint.");
+  return {};
+}
+
 PgResult<void> SessionState::assign(const std::string& name, const std::optional<std::string>& value, Scope scope) {
   if (!value && !initial_.contains(name)) return {};  // pools reset what PostgreSQL has
-  HW_ASSIGN(settings_[name], value ? check_setting(name, *value) : initial_.at(name));
+  HW_ASSIGN(std::string checked, value ? check_setting(name, *value) : initial_.at(name));
+  HW_TRY(check_mode_change(name, checked));
+  settings_[name] = std::move(checked);
   if (!is_in_block() && !committed_) committed_ = lasting_;
   if (scope == Scope::session) lasting_[name] = settings_[name];
   if (!is_in_block() && name == "default_transaction_read_only" && scope == Scope::session)

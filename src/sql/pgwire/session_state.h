@@ -1,7 +1,7 @@
 // The settings and the transaction block of a connection, and the statements that concern only them.
 //
-// Drivers open a block without being asked, so blocks are accepted. But each statement takes effect at once, and a
-// ROLLBACK that would have to undo a change fails.
+// The rows of INSERT and DELETE wait for the commit. Any other change takes effect at once, and a ROLLBACK that would
+// have to undo it fails.
 #pragma once
 
 #include <cstddef>
@@ -29,10 +29,12 @@ enum class StatementClass : std::uint8_t {
   change,
 };
 PgResult<StatementClass> classify(std::string_view statement);
+// Whether it is a DELETE, or an INSERT that starts no query.
+bool changes_rows(std::string_view statement);
 
 class SessionState {
  public:
-  enum class Outcome : std::uint8_t { done, unknown };
+  enum class Outcome : std::uint8_t { done, unknown, deferred };
 
   SessionState() = default;
   explicit SessionState(const Properties& initial) : initial_(initial), settings_(initial), lasting_(initial) {}
@@ -49,11 +51,21 @@ class SessionState {
   std::size_t memory_bytes() const;
 
   PgResult<void> check_allowed(StatementClass statement) const;
-  void note_change(Outcome outcome) { ++(outcome == Outcome::done ? changes_.done : changes_.unknown); }
+  // Whether the isolation level is REPEATABLE READ or higher.
+  bool repeats_reads() const;
+  // Of the present transaction: whether the server has run one of its statements.
+  bool has_queried() const { return has_queried_; }
+  void note_query() { has_queried_ = true; }
+  void note_change(Outcome outcome);
+  std::size_t deferred_changes() const { return changes_.deferred; }
+  void note_commit() { changes_.done += std::exchange(changes_.deferred, 0); }
   void note_error();
+  // After a commit that has failed.
+  void abort();
   // Outside a block, PostgreSQL commits at ReadyForQuery.
   void note_ready();
-  // Of the changes that PostgreSQL would not have committed yet. The text is for an error, and empty without any.
+  // Of the applied changes that PostgreSQL would not have committed yet. The text is for an error, and empty without
+  // any.
   bool has_changes() const { return changes_.done + changes_.unknown > 0; }
   std::string remaining_changes() const { return changes_.text_since({}); }
 
@@ -71,6 +83,7 @@ class SessionState {
   struct Changes {
     std::uint64_t done = 0;
     std::uint64_t unknown = 0;
+    std::size_t deferred = 0;
 
     std::string text_since(Changes earlier) const;
   };
@@ -88,6 +101,7 @@ class SessionState {
   PgResult<void> refuse_to_undo(Changes earlier);
   PgResult<void> set(PgTokens& in);
   PgResult<void> set_modes(PgTokens& in, Scope scope);
+  PgResult<void> check_mode_change(const std::string& name, const std::string& value) const;
   // Without a value, the initial one.
   PgResult<void> assign(const std::string& name, const std::optional<std::string>& value, Scope scope);
   void leave_block();
@@ -100,6 +114,7 @@ class SessionState {
   Properties properties_;
   Changes changes_;
   bool has_failed_ = false;
+  bool has_queried_ = false;
 };
 
 // Fails if tokens are left.

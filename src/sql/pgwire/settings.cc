@@ -34,6 +34,8 @@ struct SettingRule {
   std::string_view values = {};
 };
 
+constexpr std::string_view isolation_levels = "serializable, repeatable read, read committed, read uncommitted";
+
 constexpr SettingRule setting_rules[] = {
     {"application_name", "", SettingRule::any_text},
     {"bytea_output", "hex"},
@@ -42,10 +44,10 @@ constexpr SettingRule setting_rules[] = {
     {"datestyle", "ISO, MDY", SettingRule::list, "iso"},
     {"default_table_access_method", "heap"},
     {"default_transaction_deferrable", "off", SettingRule::flag},
-    {"default_transaction_isolation", "read committed", SettingRule::fixed, "read uncommitted"},
+    {"default_transaction_isolation", "read committed", SettingRule::choice, isolation_levels},
     {"default_transaction_read_only", "off", SettingRule::flag},
     {"extra_float_digits", "1", SettingRule::choice, "1, 2, 3"},
-    {"idle_in_transaction_session_timeout", "0", SettingRule::duration},  // such a session holds nothing
+    {"idle_in_transaction_session_timeout", "0", SettingRule::duration},  // such a session blocks nobody
     {"idle_session_timeout", "0"},
     {"in_hot_standby", "off"},
     {"integer_datetimes", "on"},
@@ -57,6 +59,7 @@ constexpr SettingRule setting_rules[] = {
     {"lock_timeout", "0", SettingRule::duration},  // nothing waits for a lock
     {"max_identifier_length", "63"},
     {"max_index_keys", "32"},
+    {"real_time_recency", "off", SettingRule::flag},
     {"role", "none"},
     {"row_security", "on", SettingRule::flag},  // there are no policies
     {"search_path", "public", SettingRule::list, "public"},
@@ -68,7 +71,7 @@ constexpr SettingRule setting_rules[] = {
     {"statement_timeout", "0", SettingRule::duration},
     {"synchronous_commit", "on", SettingRule::any_text},  // no value promises more than a write does
     {"timezone", "UTC", SettingRule::zone, "utc,etc/utc,gmt,0,+00:00"},
-    {"transaction_isolation", "read committed", SettingRule::fixed, "read uncommitted"},
+    {"transaction_isolation", "read committed", SettingRule::choice, isolation_levels},
     {"transaction_read_only", "off", SettingRule::flag}};
 
 constexpr std::pair<std::string_view, std::int64_t> setting_units[] = {
@@ -185,6 +188,7 @@ PgResult<Properties> initial_settings(Properties startup, std::string* notices) 
     HW_ASSIGN(settings[name], check_setting(name, value));
   }
   settings["transaction_read_only"] = settings["default_transaction_read_only"];
+  settings["transaction_isolation"] = settings["default_transaction_isolation"];
   return settings;
 }
 

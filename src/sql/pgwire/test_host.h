@@ -1,7 +1,9 @@
 // A server for tests of Connection. A SELECT has three rows, unless its text has "wait"; then no reply ever comes.
 // With "endless", the rows repeat for ever. A statement with "lost" fails with an unknown outcome.
+// The changes of rows wait for the commit, which fails in the same way if one of them has "doomed".
 #pragma once
 
+#include <algorithm>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -9,6 +11,7 @@
 #include <vector>
 
 #include "sql/pgwire/connection.h"
+#include "sql/pgwire/session_state.h"
 
 namespace highwater::sql::pg {
 
@@ -27,12 +30,36 @@ struct TestHost final : ConnectionHost {
   void set_credentials(std::string_view, std::string_view) override {}
   PgResult<Admission> admit() override { return Admission{"12345678"}; }
   void cancel(std::string_view) override {}
+  void keep_changes(std::size_t count) override { deferred.resize(count); }
+  void end_transaction() override {
+    deferred.clear();
+    holds_cut = false;
+  }
+
+  void commit(std::string& out) {
+    const std::vector<std::string> changes = std::exchange(deferred, {});
+    if (std::ranges::any_of(changes, [](const std::string& it) { return it.contains("doomed"); }))
+      return append_report(out, Severity::error, {sqlstate::system_error, "Lost"});
+    for (const std::string& change : changes) written += change + ';';
+    append_message(out, committed_message);
+  }
 
   std::unique_ptr<Reply> start(const Call& call) override {
     last = Call::decode(call.encode()).value();
     auto reply = std::make_unique<FixedReply>();
     if (call.statement.contains("wait")) return reply;
     if (call.statement.contains("lost")) append_report(reply->bytes, Severity::error, {sqlstate::system_error, "Lost"});
+    holds_cut = holds_cut || call.repeats_reads;
+    if (call.kind == Call::Kind::execute && changes_rows(call.statement) && reply->bytes.empty()) {
+      deferred.push_back(call.statement);
+      append_message(reply->bytes, deferred_message);
+      if (call.place == Call::Place::end_of_batch) commit(reply->bytes);
+    }
+    if (call.kind == Call::Kind::commit) {
+      commit(reply->bytes);
+      MessageWriter(reply->bytes, 'C').text("COMMIT");
+      return reply;
+    }
     append_parameter_description(reply->bytes, call.parameter_types);
     const PgColumn columns[] = {{"n", oids::int4}};
     const bool selects = call.statement.starts_with("select");
@@ -47,6 +74,9 @@ struct TestHost final : ConnectionHost {
   }
 
   Call last;
+  std::vector<std::string> deferred;
+  std::string written;
+  bool holds_cut = false;
 };
 
 // What a client sends.

@@ -140,6 +140,27 @@ SqlResult<kafka::Consumer> Clients::open_consumer(kafka::Config overrides) const
   return std::move(*consumer);
 }
 
+kafka::Result<kafka::Producer> Clients::open_producer(kafka::Config overrides) const {
+  overrides.insert(config_.begin(), config_.end());
+  return kafka::Producer::open(overrides, runtime_);
+}
+
+kafka::Result<kafka::Offsets> Clients::stable_ends(const kafka::Partitions& partitions) {
+  std::unique_lock lock(mutex_);
+  std::unique_ptr<kafka::Consumer> lister = std::move(idle_lister_);
+  lock.unlock();
+  if (!lister) {
+    SqlResult<kafka::Consumer> opened = open_consumer();
+    if (!opened) return std::unexpected(kafka::Error{.text = opened.error().text});
+    lister = std::make_unique<kafka::Consumer>(std::move(*opened));
+  }
+  kafka::Result<kafka::Offsets> ends = lister->offsets_for(partitions, kafka::latest);
+  lock.lock();
+  if (ends) lister.swap(idle_lister_);
+  lock.unlock();  // before a consumer is closed
+  return ends;
+}
+
 SqlResult<ClientsPtr> ClientCache::of(const services::User& user) {
   ClientsPtr evicted;  // closed after the lock is released
   const std::lock_guard lock(mutex_);

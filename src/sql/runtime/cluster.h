@@ -44,6 +44,9 @@ class Clients {
                                                                 std::int64_t end = kafka::latest);
   // A consumer of committed records, without a group.
   SqlResult<kafka::Consumer> open_consumer(kafka::Config overrides = {}) const;
+  kafka::Result<kafka::Producer> open_producer(kafka::Config overrides) const;
+  // The last stable offsets. Unlike end_of(), it keeps its connections.
+  kafka::Result<kafka::Offsets> stable_ends(const kafka::Partitions& partitions);
 
  private:
   struct SampledPlacer {
@@ -57,6 +60,7 @@ class Clients {
   std::mutex mutex_;
   std::map<std::pair<std::string, std::size_t>, SampledPlacer> placers_;  // by topic id and partition count
   ProducerPtr producer_;
+  std::unique_ptr<kafka::Consumer> idle_lister_;                         // for stable_ends()
   std::map<std::string, std::pair<std::string, std::size_t>> produced_;  // the id and the partition count by topic
 };
 using ClientsPtr = std::shared_ptr<Clients>;

@@ -57,6 +57,7 @@ constexpr std::int64_t max_buffer_bytes = 256 << 20;
 constexpr PropertyRule request_rules[] = {
     {accept_loss_property, "false", boolean},
     {"highwater.owner", "", "*"},
+    {recency_property, "false", boolean},
     {time_zone_property, "UTC", "*"},
     {"consumer.fetch.max.bytes", "", "", 0, max_buffer_bytes},
     {"consumer.fetch.max.wait.ms", "", "", 0, 10'000},

@@ -14,6 +14,7 @@ namespace highwater::sql {
 
 inline constexpr std::string_view streams_prefix = "ksql.streams.";
 inline constexpr std::string_view max_lag_property = "ksql.query.pull.max.allowed.offset.lag";
+inline constexpr std::string_view recency_property = "real_time_recency";
 
 struct PropertyRule {
   std::string_view name;

@@ -2,8 +2,6 @@
 
 #include <fmt/core.h>
 
-#include <deque>
-#include <future>
 #include <map>
 
 #include "client/internal/partitioner.h"
@@ -108,27 +106,6 @@ class RowSearch {
   std::set<KeyPlace> found_;
 };
 
-SqlResult<void> deliver_tombstones(kafka::Producer& producer, const std::string& topic,
-                                   const std::set<KeyPlace>& places) {
-  std::vector<kafka::Record> records;
-  std::deque<kafka::Header> headers;
-  for (const KeyPlace& place : places) {
-    records.push_back({.topic = topic, .key = place.key, .partition = place.partition});
-    if (place.schema_header.empty()) continue;
-    headers.push_back({serde::key_schema_header, place.schema_header});
-    records.back().headers = {&headers.back(), 1};
-  }
-  const auto done = std::make_shared<std::promise<kafka::Deliveries>>();
-  std::future<kafka::Deliveries> future = done->get_future();
-  producer.send_all(records, kafka::BadRecord::fails_all,
-                    [done](kafka::Deliveries deliveries) { done->set_value(std::move(deliveries)); });
-  const kafka::Deliveries deliveries = future.get();
-  if (!deliveries) return cluster_error("Cannot delete the rows", deliveries.error());
-  for (const auto& delivered : *deliveries)
-    if (!delivered) return cluster_error("Cannot delete all of the rows", delivered.error());
-  return {};
-}
-
 }  // namespace
 
 kafka::Offsets SearchedOffsets::find(const std::string& table) const {
@@ -142,13 +119,12 @@ void SearchedOffsets::store(const std::string& table, kafka::Offsets offsets) {
   tables_[table] = std::move(offsets);
 }
 
-SqlResult<void> write_tombstones(const DeletedKeys& deleted, const KeyPlacer& placer, Clients& clients,
-                                 const RegistryPtr& registry, SearchedOffsets* searched) {
+SqlResult<TopicWrite> find_tombstones(const DeletedKeys& deleted, const KeyPlacer& placer, Clients& clients,
+                                      const RegistryPtr& registry, SearchedOffsets* searched) {
   const std::string& topic = deleted.table->topic;
   HW_ASSIGN(const std::vector<InsertedRecord> tombstones, encode_delete(deleted, registry));
-  HW_ASSIGN(const ProducerPtr producer, clients.producer_for(topic));
   const auto facts = clients.admin().describe_topic(topic);
-  if (!facts) return cluster_error(fmt::format("Cannot read topic '{}'", topic), facts.error());
+  if (!facts) return cluster_error(fmt::format("Cannot write to topic '{}'", topic), facts.error());
   const kafka::Partitions partitions = all_partitions(topic, std::ssize(facts->partitions));
   if (partitions.empty()) return unavailable(fmt::format("Topic '{}' has no partitions yet.", topic));
   RowSearch search(deleted, registry, static_cast<std::int32_t>(partitions.size()));
@@ -168,7 +144,11 @@ SqlResult<void> write_tombstones(const DeletedKeys& deleted, const KeyPlacer& pl
     place.partition = placer.partition_of(place.key).value_or(place.partition);
     places.insert(std::move(place));
   }
-  return deliver_tombstones(*producer, topic, places);
+  TopicWrite change{topic, {}};
+  for (const KeyPlace& place : places)
+    change.records.push_back(
+        {.key = place.key, .partition = place.partition, .key_schema_header = place.schema_header});
+  return change;
 }
 
 }  // namespace highwater::sql

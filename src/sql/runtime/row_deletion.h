@@ -1,4 +1,4 @@
-// Writes the tombstones of a DELETE. A tombstone deletes a row only with the same key bytes in the same partition, and
+// Finds the tombstones of a DELETE. A tombstone deletes a row only with the same key bytes in the same partition, and
 // other producers may use another partitioner, another schema id or other white space than INSERT does.
 #pragma once
 
@@ -6,7 +6,7 @@
 #include <mutex>
 #include <string>
 
-#include "sql/runtime/cluster.h"
+#include "sql/runtime/row_writes.h"
 
 namespace highwater::sql {
 
@@ -22,9 +22,8 @@ class SearchedOffsets {
   std::map<std::string, kafka::Offsets> tables_;
 };
 
-// With `searched`, it also searches the topic for the rows, which needs READ. Returns when the brokers have all
-// tombstones.
-SqlResult<void> write_tombstones(const DeletedKeys& deleted, const KeyPlacer& placer, Clients& clients,
-                                 const RegistryPtr& registry, SearchedOffsets* searched);
+// With `searched`, it also searches the topic for the rows, which needs READ.
+SqlResult<TopicWrite> find_tombstones(const DeletedKeys& deleted, const KeyPlacer& placer, Clients& clients,
+                                      const RegistryPtr& registry, SearchedOffsets* searched);
 
 }  // namespace highwater::sql

@@ -155,6 +155,7 @@ SqlResult<Validated> validate_one(const Session& session, const Statement& state
     if (rule->name == owner_property)
       return invalid(
           "ALTER SYSTEM cannot set the owner of queries. An owner can be set only in a request or with SET.");
+    if (rule->name == recency_property) return invalid("real_time_recency can be set only in a request or with SET.");
     HW_TRY(rule->check(statement.value));
   }
   HW_ASSIGN(Command command, prepare_command(session, statement, engine, environment, Effects::skip));

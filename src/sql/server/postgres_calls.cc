@@ -12,6 +12,7 @@
 #include "sql/server/audit.h"
 #include "sql/server/errors.h"
 #include "sql/server/queries.h"
+#include "sql/server/row_changes.h"
 #include "sql/server/statements.h"
 #include "sql/server/system_tables.h"
 #include "sql/shell/entity_text.h"
@@ -34,6 +35,7 @@ struct PostgresReply final : ResultEncoder {
   std::shared_ptr<const pg::SystemCatalog> system;  // may be null
   TimeZone zone;
   std::optional<pg::PgError> own_error;  // behind the Error that begin() or add() has returned
+  std::string progress;                  // messages about the transaction, which also precede an error
 
   bool only_describes() const override { return call.kind == pg::Call::Kind::describe; }
 
@@ -141,6 +143,10 @@ class PostgresCall {
 
   // Responds unless it fails.
   PgResult<void> run() {
+    if (call_.kind == pg::Call::Kind::commit) {
+      HW_TRY(commit());
+      return respond("COMMIT");
+    }
     for (const auto& [name, value] : call_.properties) HW_TRY(checked(set_property(session_.overrides, name, value)));
     std::size_t count = 0;
     for (pg::PgLexer lexer(call_.statement); lexer.next().kind != pg::PgToken::Kind::end;) ++count;
@@ -160,6 +166,8 @@ class PostgresCall {
     if (zone != "UTC" && (statement.query || statement.inner)) session_.overrides.emplace(time_zone_property, zone);
     if (statement.kind != StatementKind::select) return run_other(statement);
     reply_->query = statement.query;
+    if (property_or(call_.settings, recency_property, "") == "on")
+      session_.overrides[std::string(recency_property)] = "true";
     return checked(run_select(session_, statement, {ResultFormat::Items::encoded, false, postgres_reply_type, reply_}));
   }
 
@@ -226,7 +234,7 @@ class PostgresCall {
     if (reply_->only_describes()) return respond("");
     HW_TRY(checked(session_.refresh()));
     HW_TRY(checked(create_processing_log_stream(session_, {{statement.text}})));
-    HW_ASSIGN(Json result, checked(run_statement(session_, statement)));
+    HW_ASSIGN(Json result, changes_rows ? change_rows(statement) : run_at_once(statement));
     if (changes_session(statement.kind)) {
       pg::MessageWriter message(out_, pg::properties_message);
       pg::write_properties(message, session_.overrides);
@@ -236,6 +244,36 @@ class PostgresCall {
     result.erase("warnings");
     if (!result.is_null()) HW_TRY(add_lines(entity_text(result)));
     return respond(command_tag(statement, catalog()));
+  }
+
+  PgResult<Json> change_rows(const Statement& statement) {
+    const bool is_last = call_.place == pg::Call::Place::end_of_batch;
+    // One record needs no transaction.
+    if (is_last && statement.kind == StatementKind::insert_values && session_.changes->pending_topics().empty()) {
+      session_.transaction.reset();
+      return checked(run_statement(session_, statement));
+    }
+    HW_TRY(checked(run_statement(session_, statement)));
+    pg::append_message(reply_->progress, pg::deferred_message);
+    if (is_last) HW_TRY(commit());
+    return Json();
+  }
+
+  // A script's CREATE or DROP cannot be undone, and expects the rows before it. In a block, they wait for COMMIT.
+  PgResult<Json> run_at_once(const Statement& statement) {
+    if (is_command(statement.kind) && call_.place != pg::Call::Place::block &&
+        !session_.changes->pending_topics().empty()) {
+      Engine engine = session_.engine();
+      ClusterEnvironment environment(*session_.clients, session_.registry);
+      if (validate_command(session_, statement, engine, environment)) HW_TRY(commit());
+    }
+    return checked(run_statement(session_, statement));
+  }
+
+  PgResult<void> commit() {
+    HW_TRY(checked(commit_changes(session_)));
+    pg::append_message(reply_->progress, pg::committed_message);
+    return {};
   }
 
   PgResult<void> add_lines(std::string_view text) {
@@ -253,7 +291,7 @@ class PostgresCall {
 
   PgResult<void> respond(std::string_view tag) {
     if (!reply_->only_describes()) pg::MessageWriter(out_, 'C').text(tag);
-    session_.exchange->respond({200, postgres_reply_type, std::move(out_)});
+    session_.exchange->respond({200, postgres_reply_type, reply_->progress + out_});
     return {};
   }
 
@@ -275,7 +313,23 @@ pg::PgError postgres_error(const http::Rejection& rejection) {
   return {state::internal_error, rejection.message};
 }
 
-void run_postgres_call(Backend& backend, const http::ExchangePtr& exchange) {
+void CallLinks::add(const http::Request& request, CallLink link) {
+  const MutexLock lock(mutex_);
+  links_[request.usage.get()] = std::move(link);
+}
+
+void CallLinks::remove(const http::Request& request) {
+  const MutexLock lock(mutex_);
+  links_.erase(request.usage.get());
+}
+
+std::optional<CallLink> CallLinks::find(const http::Request& request) const {
+  const MutexLock lock(mutex_);
+  const auto found = links_.find(request.usage.get());
+  return found == links_.end() ? std::nullopt : std::optional(found->second);
+}
+
+void run_postgres_call(Backend& backend, const CallLinks& links, const http::ExchangePtr& exchange) {
   std::optional<pg::Call> call = pg::Call::decode(exchange->request().body);
   if (!call)
     return exchange->respond(generic_error(400, "This path is internal to the listener for PostgreSQL's clients."));
@@ -286,10 +340,19 @@ void run_postgres_call(Backend& backend, const http::ExchangePtr& exchange) {
   }
   SqlResult<Session> session = Session::open(backend, exchange, Json::object());
   if (!session) return exchange->respond(generic_error(session.error()));
+  // Without a link, the connection has ended or there is none, so its rows are never committed.
+  const CallLink link = links.find(exchange->request()).value_or(CallLink{session->read_point, session->changes});
+  session->read_point = link.read_point;
+  session->changes = link.changes;
+  session->transaction = link.epoch;
+  call->place = link.place;
+  if (call->kind == pg::Call::Kind::declare) session->read_stage = ReadStage::declare;
+  if (call->kind == pg::Call::Kind::fetch) session->read_stage = ReadStage::fetch;
   const auto reply = std::make_shared<PostgresReply>();
   reply->call = std::move(*call);
   const PgResult<void> result = PostgresCall(std::move(*session), reply).run();
   if (result) return;
+  out = reply->progress;
   reply->append_error(out, result.error());
   exchange->respond({200, postgres_reply_type, std::move(out)});
 }

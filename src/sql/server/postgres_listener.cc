@@ -25,9 +25,18 @@ constexpr Duration replaceable_idle_time = Duration::from_seconds(10);
 
 class StreamReply final : public pg::Reply {
  public:
-  StreamReply(http::Dispatcher& dispatcher, http::StreamPtr stream)
-      : dispatcher_(dispatcher), stream_(std::move(stream)) {}
-  ~StreamReply() override { stream_->close(); }
+  // `point` is the call's, and `own_point` the connection's.
+  StreamReply(http::Dispatcher& dispatcher, http::StreamPtr stream, CallLinks& links, std::shared_ptr<ReadPoint> point,
+              ReadPoint& own_point)
+      : dispatcher_(dispatcher),
+        stream_(std::move(stream)),
+        links_(links),
+        point_(std::move(point)),
+        own_point_(own_point) {}
+  ~StreamReply() override {
+    links_.remove(stream_->request());
+    stream_->close();
+  }
 
   pg::PgResult<void> read(std::string& out) override {
     using enum http::Stream::Phase;
@@ -49,9 +58,23 @@ class StreamReply final : public pg::Reply {
 
   bool is_complete() const override { return stream_->status().phase == http::Stream::Phase::finished; }
 
+  // A cursor may outlast the block whose cut it reads.
+  std::shared_ptr<void> snapshot() override {
+    own_point_.raise(point_->floor());
+    HeldCutPtr held = point_->held();
+    if (!held) return nullptr;
+    const auto kept = std::make_shared<ReadPoint>();
+    kept->hold();
+    kept->keep(std::move(held));
+    return kept;
+  }
+
  private:
   http::Dispatcher& dispatcher_;
   http::StreamPtr stream_;
+  CallLinks& links_;
+  std::shared_ptr<ReadPoint> point_;
+  ReadPoint& own_point_;
   bool has_begun_ = false;
 };
 
@@ -62,6 +85,7 @@ struct PostgresSessions {
   bool needs_tls;
   bool needs_password;
   services::LoginMethods methods;
+  std::shared_ptr<CallLinks> links = std::make_shared<CallLinks>();  // the handlers use it too
   std::map<std::string, PostgresSession*, std::less<>> by_key = {};  // those that have logged in
 };
 
@@ -127,10 +151,30 @@ class PostgresSession final : public http::Session, private pg::ConnectionHost {
 
   std::unique_ptr<pg::Reply> start(const pg::Call& call) override {
     const http::StreamPtr stream = dispatcher_.open({"POST", postgres_call_path, headers_}, source_);
+    std::shared_ptr<ReadPoint> point = point_for(call);
+    all_->links->add(stream->request(), {point, changes_, changes_->epoch(), call.place});
     dispatcher_.receive_body(*stream, call.encode());
     stream->end_body();
     if (call.kind == pg::Call::Kind::login) login_usage_ = stream->request().usage;
-    return std::make_unique<StreamReply>(dispatcher_, stream);
+    return std::make_unique<StreamReply>(dispatcher_, stream, *all_->links, std::move(point), *read_point_);
+  }
+
+  std::shared_ptr<ReadPoint> point_for(const pg::Call& call) {
+    if (call.snapshot) return std::static_pointer_cast<ReadPoint>(call.snapshot);
+    if (call.repeats_reads) read_point_->hold();
+    // A cursor that was declared earlier has no part in the cut of a block.
+    const bool is_apart = call.kind == (call.repeats_reads ? pg::Call::Kind::fetch : pg::Call::Kind::declare);
+    if (!is_apart) return read_point_;
+    auto point = std::make_shared<ReadPoint>();
+    point->raise(read_point_->floor());
+    return point;
+  }
+
+  void keep_changes(std::size_t count) override { changes_->keep_pending(count); }
+
+  void end_transaction() override {
+    changes_->end_transaction();
+    read_point_->release();
   }
 
   pg::PgResult<void> admit_new_state() override {
@@ -191,6 +235,8 @@ class PostgresSession final : public http::Session, private pg::ConnectionHost {
   http::Reservation memory_;  // in the user's name
   std::string user_;
   std::string key_;
+  const std::shared_ptr<ReadPoint> read_point_ = std::make_shared<ReadPoint>();
+  const std::shared_ptr<OwnChanges> changes_ = std::make_shared<OwnChanges>();
   Instant last_active_;
   std::unique_ptr<pg::Connection> connection_;
 };
@@ -216,9 +262,10 @@ Result<void> listen_for_postgres(Backend& backend) {
         return std::make_unique<PostgresSession>(sessions, dispatcher, source, buffers);
       });
   if (!address) return failure(fmt::format("{}; check the setting {}", address.error().text, postgres_listener_key));
-  context.router().add_async("POST", postgres_call_path,
-                             [&backend](const http::ExchangePtr& it) { run_postgres_call(backend, it); },
-                             {.run = http::Run::thread, .audit = http::Audit::denials, .accepts = {.members = "*"}});
+  context.router().add_async(
+      "POST", postgres_call_path,
+      [&backend, links = sessions->links](const http::ExchangePtr& it) { run_postgres_call(backend, *links, it); },
+      {.run = http::Run::thread, .audit = http::Audit::denials, .accepts = {.members = "*"}});
   context.log().info("PostgreSQL's clients can connect to {}", io::address_text(*address));
   if (!url->is_loopback() && !(has_tls && context.requires_login()))
     context.log().warn(

@@ -21,6 +21,7 @@
 #include "sql/server/errors.h"
 #include "sql/server/print.h"
 #include "sql/server/read_cut.h"
+#include "sql/server/recency.h"
 #include "sql/server/renewal.h"
 #include "sql/server/statements.h"
 #include "sql/server/system_tables.h"
@@ -248,6 +249,12 @@ class QueryRequest {
     return respond(prefix, written_page(), [&](ResultWriter& writer) -> SqlResult<StreamedQueryPtr> {
       const RegistryPtr& registry = session_.registry;
       const std::vector<SourcePtr> topics = sources_of(*plan);
+      HW_TRY(open_->is_pull ? prepare_pull(session_, {}, topics, [&] { return writer.tick(); })
+                            : check_push(session_, topics));
+      if (session_.read_stage == ReadStage::declare) {
+        HW_TRY(writer.start(std::move(columns), ResultWriter::Delivery::buffered));
+        return nullptr;
+      }
       AnswerCheck check(session_, {}, topics, statement_.query);
       HW_ASSIGN(condition_, open_->is_pull ? check.before_rows([&] { return writer.tick(); }) : check.while_pushing());
       const http::Headers notice = notice_of({}, plan->warnings());
@@ -317,6 +324,7 @@ class QueryRequest {
   SqlResult<StreamedQueryPtr> answer(Columns columns, std::span<const PersistentQuery* const> stores,
                                      const std::vector<SourcePtr>& topics, ResultWriter& writer,
                                      const std::function<SqlResult<void>()>& read_rows) {
+    if (!is_forwarded()) HW_TRY(prepare_pull(session_, stores, topics, [&] { return writer.tick(); }));
     AnswerCheck check(session_, stores, topics, statement_.query);
     if (!is_forwarded()) {
       const auto goes_on = [&] { return writer.tick(); };
@@ -330,6 +338,7 @@ class QueryRequest {
     if (const std::optional<std::int64_t> age = check.age_ms())
       headers.push_back({"Highwater-Age-Ms", std::to_string(*age)});
     HW_TRY(writer.start(std::move(columns), ResultWriter::Delivery::buffered, std::move(headers)));
+    if (session_.read_stage == ReadStage::declare) return nullptr;
     HW_TRY(read_rows());
     if (is_forwarded()) {
       HW_TRY(check.after_forwarded_rows());

@@ -103,6 +103,7 @@ class SqlService final : public services::Service {
     if (backend_.settings.registry) backend_.settings.registry->cancel();
     backend_.captured_types.stop();
     backend_.streamed_results.stop();
+    backend_.atomic_writer.stop();
   }
 
  private:

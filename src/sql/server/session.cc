@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "common/foundation/base/whole_number.h"
 #include "common/http/server/json_body.h"
 #include "sql/plan/event_time.h"
 #include "sql/runtime/query_properties.h"
@@ -15,6 +16,7 @@ namespace {
 
 constexpr std::size_t max_statements = 10'000;
 constexpr std::size_t max_variables = 1000;
+constexpr std::size_t max_written_partitions = 100'000;
 constexpr std::size_t bytes_per_token = 256;  // of a syntax tree
 
 SqlResult<void> checked(const Result<void, http::Rejection>& reserved) {
@@ -61,6 +63,20 @@ streams::CutLog::Options cut_log_options(const ServerSettings& settings, const L
           [log](const std::string& text) { log.warn("{}", text); }};
 }
 
+SqlResult<kafka::Offsets> written_offsets_of(const Json& object) {
+  kafka::Offsets ends;
+  for (const auto& [name, value] : object.members()) {
+    const std::size_t slash = name.rfind('/');
+    const auto index = whole_number<std::int32_t>(std::string_view(name).substr(slash + 1));
+    if (const auto end = value.as_int(); slash != std::string::npos && index && end)
+      ends[{name.substr(0, slash), *index}] = *end;
+  }
+  if (object.is_object() && ends.size() == object.size() && ends.size() <= max_written_partitions) return ends;
+  return invalid(
+      fmt::format(R"('writtenOffsets' must be an object of at most {} members such as "TOPIC/PARTITION": OFFSET.)",
+                  max_written_partitions));
+}
+
 }  // namespace
 
 Backend::Backend(ServerSettings read_settings, ClientsPtr own, services::Context& service)
@@ -92,6 +108,11 @@ SqlResult<Session> Session::open(Backend& backend, const http::ExchangePtr& exch
   }
   HW_ASSIGN(const auto members, scalars_of(body, "sessionVariables"));
   for (const auto& [key, value] : members) session.variables[upper_case(key)] = value.text();
+  session.reports_offsets = body.contains("writtenOffsets");
+  if (session.reports_offsets) {
+    HW_ASSIGN(const kafka::Offsets written, written_offsets_of(body["writtenOffsets"]));
+    session.changes->note_written(written);
+  }
   const std::int64_t wanted = body["commandSequenceNumber"].as_int().value_or(-1);
   if (wanted > session.state->sequence || !backend.commands.replayed()) HW_TRY(session.refresh());
   if (wanted > session.state->sequence) return unavailable(fmt::format("There is no command number {} yet.", wanted));
@@ -105,6 +126,7 @@ SqlResult<void> Session::refresh() {
 
 Properties with_defaults(Properties all, const Engine& engine, const ServerSettings& settings) {
   all.erase(std::string(owner_property));
+  all.erase(std::string(recency_property));
   for (const auto& [name, value] : engine.system_properties())
     if (const auto rule = find_property(name)) all.emplace((*rule)->name, (*rule)->check(value).value_or(value));
   // The file's other streams settings are not stored with a query, so that a restart can change them.
@@ -173,7 +195,8 @@ SqlResult<void> apply_to_session(const Statement& statement, Properties& overrid
 }
 
 std::string with_session_members(std::string_view own) {
-  return fmt::format("{} streamsProperties properties sessionVariables commandSequenceNumber requestProperties", own);
+  return fmt::format(
+      "{} streamsProperties properties sessionVariables commandSequenceNumber writtenOffsets requestProperties", own);
 }
 
 SqlResult<Json> parse_body(const http::Request& request) {

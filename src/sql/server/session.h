@@ -11,6 +11,7 @@
 #include "sql/runtime/row_deletion.h"
 #include "sql/runtime/server_group.h"
 #include "sql/server/open_queries.h"
+#include "sql/server/own_changes.h"
 #include "sql/server/owners.h"
 #include "sql/server/read_point.h"
 #include "sql/server/registry_access.h"
@@ -55,9 +56,13 @@ struct Backend {
   Stalls stalls;
   OpenQueries open_queries;
   StateBudget push_state;
+  AtomicWriter atomic_writer{settings.prefix(), own_clients};
   SearchedOffsets searched_offsets;
   StreamedResults streamed_results{settings.runtime};
 };
+
+// The query of a cursor runs twice: DECLARE does all that precedes the rows, and the first FETCH reads them.
+enum class ReadStage : std::uint8_t { whole, declare, fetch };
 
 struct Session {
   Backend& backend;
@@ -76,8 +81,12 @@ struct Session {
   std::shared_ptr<const pg::SystemCatalog> system = {};  // see open_system_catalog()
   std::shared_ptr<ReadPoint> read_point =
       std::make_shared<ReadPoint>();  // a connection of the PostgreSQL port keeps one
+  std::shared_ptr<OwnChanges> changes = std::make_shared<OwnChanges>();
+  std::optional<OwnChanges::Epoch> transaction = {};  // if set, INSERT and DELETE wait for commit_changes()
+  ReadStage read_stage = ReadStage::whole;
+  bool reports_offsets = false;  // the request has writtenOffsets
 
-  // Reads the properties, the variables and commandSequenceNumber of a request's body.
+  // Reads the properties, the variables, commandSequenceNumber and writtenOffsets of a request's body.
   static SqlResult<Session> open(Backend& backend, const http::ExchangePtr& exchange, const Json& body);
 
   const Engine& engine() const { return state->engine; }
@@ -104,7 +113,7 @@ struct Session {
   SqlResult<DefinedFunctions> visible_functions() const;
 };
 
-// Adds the properties of ALTER SYSTEM, and then those of the server's file. Removes owner_property.
+// Adds the properties of ALTER SYSTEM, and then those of the server's file. Removes those that no query stores.
 Properties with_defaults(Properties all, const Engine& engine, const ServerSettings& settings);
 // SET, UNSET, DEFINE and UNDEFINE.
 bool changes_session(StatementKind kind);

@@ -4,10 +4,10 @@
 
 #include <algorithm>
 
-#include "sql/runtime/row_deletion.h"
 #include "sql/server/audit.h"
 #include "sql/server/errors.h"
 #include "sql/server/inserts.h"
+#include "sql/server/row_changes.h"
 
 namespace highwater::sql {
 namespace {
@@ -19,24 +19,6 @@ using Handler = SqlResult<Json> (*)(Session&, const Statement&);
 
 SqlResult<Json> change_session(Session& session, const Statement& statement) {
   HW_TRY(apply_to_session(statement, session.overrides, session.variables));
-  return Json();
-}
-
-SqlResult<Json> insert_values(Session& session, const Statement& statement) {
-  HW_ASSIGN(const SourcePtr target, insert_target(session, statement));
-  HW_ASSIGN(const InsertedRecord record, encode_insert(statement, session.engine().catalog(), session.registry));
-  HW_ASSIGN(const ProducerPtr producer, session.clients->producer_for(record.topic));
-  const auto delivered = producer->deliver(as_record(record, session.backend.own_clients->placer_for(*target)));
-  if (!delivered) return cluster_error("Cannot insert the row", delivered.error());
-  return Json();
-}
-
-SqlResult<Json> delete_rows(Session& session, const Statement& statement) {
-  HW_ASSIGN(const SourcePtr table, insert_target(session, statement));
-  HW_ASSIGN(const DeletedKeys deleted, evaluate_delete(statement, session.engine().catalog()));
-  HW_ASSIGN(const bool may_read, is_granted(require(*session.user, api::AclOperation::read, table->topic)));
-  HW_TRY(write_tombstones(deleted, session.backend.own_clients->placer_for(*table), *session.clients, session.registry,
-                          may_read ? &session.backend.searched_offsets : nullptr));
   return Json();
 }
 

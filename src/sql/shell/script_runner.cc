@@ -113,6 +113,7 @@ Result<void> ScriptRunner::run_file(const std::string& path) {
 Json ScriptRunner::body_for(std::string_view statement) const {
   Json body = Json::object({{"ksql", statement}, {"streamsProperties", properties_}});
   if (sequence_ >= 0) body.add("commandSequenceNumber", sequence_);
+  body.add("writtenOffsets", written_offsets_);
   Json& variables = body.add("sessionVariables", Json::object());
   for (const auto& [name, value] : options_.variables) variables.add(name, value);
   return body;
@@ -141,6 +142,8 @@ Result<void> ScriptRunner::run_statement(const StatementText& text) {
   remember(*statement);
   for (const Json& entity : entities.items()) {
     sequence_ = std::max(sequence_, entity["commandSequenceNumber"].as_int().value_or(-1));
+    for (const auto& [partition, end] : entity["writtenOffsets"].members()) written_offsets_.set(partition, end);
+    if (entity.contains("writtenOffsets")) continue;
     print_text(options_.output.is_json ? entity.dump() + "\n" : entity_text(entity));
   }
   return {};

@@ -49,6 +49,7 @@ class ScriptRunner {
   const std::atomic<bool>& interrupted_;
   Json properties_ = Json::object();
   std::int64_t sequence_ = -1;
+  Json written_offsets_ = Json::object();  // of its INSERTs and DELETEs, which its queries wait for
   bool has_exited_ = false;
   int depth_ = 0;  // of RUN SCRIPT
   std::set<std::string> names_;
