@@ -20,6 +20,8 @@ constexpr std::size_t max_idle_writers = 8;
 constexpr std::size_t max_writer_topics = 1000;
 constexpr kafka::Milliseconds transaction_denial_time{60'000};
 constexpr kafka::Milliseconds writer_close_limit{1000};
+constexpr kafka::Milliseconds marker_limit{10'000};
+constexpr kafka::Milliseconds longest_marker_check{50};
 constexpr char commit_limit_ms[] = "30000";
 
 // The result points into `change` and `headers`.
@@ -47,16 +49,35 @@ void note_delivery(kafka::Offsets& ends, const std::string& topic, const kafka::
 struct TransactionDeliveries {
   Mutex mutex;
   kafka::Offsets ends HW_GUARDED_BY(mutex);
+  kafka::Offsets starts HW_GUARDED_BY(mutex);
 };
 
-kafka::Result<kafka::Offsets> run_transaction(kafka::Producer& producer, std::span<const TopicWrite> changes) {
+// A coordinator confirms a commit before the partitions know of it. Until then, the transaction's first records are
+// their last stable offsets, and a reader would miss them.
+void await_markers(Clients& clients, const kafka::Offsets& starts) {
+  kafka::Partitions partitions;
+  for (const auto& [partition, start] : starts) partitions.insert(partition);
+  const auto is_open = [&](const auto& stable) { return starts.at(stable.first) == stable.second; };
+  const kafka::BlockingScope blocking;
+  const Instant deadline = io::deadline_after(marker_limit);
+  for (kafka::Milliseconds pause{1}; !io::has_passed(deadline); pause = std::min(2 * pause, longest_marker_check)) {
+    const kafka::Result<kafka::Offsets> stable = clients.stable_ends(partitions);
+    if (!stable || std::ranges::none_of(*stable, is_open)) return;
+    io::wait_until(io::deadline_after(pause));
+  }
+}
+
+kafka::Result<kafka::Offsets> run_transaction(Clients& clients, kafka::Producer& producer,
+                                              std::span<const TopicWrite> changes) {
   const auto deliveries = std::make_shared<TransactionDeliveries>();
   HW_TRY(producer.begin_transaction());
   kafka::Result<void> sent;
   for (const TopicWrite& change : changes) {
     const auto on_delivery = [deliveries, topic = change.topic](const kafka::Result<kafka::Delivered>& delivered) {
       const MutexLock lock(deliveries->mutex);
-      if (delivered) note_delivery(deliveries->ends, topic, *delivered);
+      if (!delivered) return;
+      deliveries->starts.emplace(kafka::Partition{topic, delivered->partition}, delivered->offset);
+      note_delivery(deliveries->ends, topic, *delivered);
     };
     std::deque<kafka::Header> headers;
     for (const kafka::Record& record : records_of(change, headers))
@@ -67,7 +88,8 @@ kafka::Result<kafka::Offsets> run_transaction(kafka::Producer& producer, std::sp
     return std::unexpected(sent.error());
   }
   HW_TRY(producer.commit_transaction());
-  const MutexLock lock(deliveries->mutex);
+  const MutexLock lock(deliveries->mutex);  // no delivery follows the commit
+  await_markers(clients, deliveries->starts);
   return deliveries->ends;
 }
 
@@ -157,13 +179,13 @@ kafka::Result<kafka::Offsets> AtomicWriter::write_as(const ClientsPtr& clients, 
   const bool is_reused =
       slot.producer && std::ranges::all_of(layouts, is_known) && slot.layouts.size() <= max_writer_topics;
   kafka::Result<kafka::Offsets> written;
-  if (is_reused) written = run_transaction(*slot.producer, changes);
+  if (is_reused) written = run_transaction(*clients, *slot.producer, changes);
   // The id or the login of an idle producer may have expired.
   if (!is_reused ||
       (!written && !written.error().maybe_done && written.error().kind != kafka::Error::Kind::timed_out)) {
     slot.layouts = layouts;
     const kafka::Result<void> opened = open(slot, clients);
-    written = opened ? run_transaction(*slot.producer, changes) : std::unexpected(opened.error());
+    written = opened ? run_transaction(*clients, *slot.producer, changes) : std::unexpected(opened.error());
   }
   if (!written && slot.producer) {
     if (!written.error().maybe_done) (void)slot.producer->abort_transaction();

@@ -75,7 +75,9 @@ class CutChoice {
     if (!held && point_.holds()) hold();
     if (!cut_.shared) return ReadCut();
     point_.raise(cut_.shared->since.number);
-    if (!request_.is_short) lease(cut_.shared->number);
+    const bool is_for_cursor = session_.read_stage == ReadStage::declare && !point_.holds() && request_.topics.empty();
+    if (!request_.is_short || is_for_cursor) lease(cut_.shared->number);
+    if (is_for_cursor) hold_own(*cut_.shared);
     for (const SourcePtr& source : request_.topics) add_ends(*source, cut_.shared->number);
     return std::move(cut_);
   }
@@ -159,6 +161,15 @@ class CutChoice {
     return not_available(*last, stopped.empty() ? "Its query is starting, or still reading its input." : stopped);
   }
 
+  // A cursor has a ReadPoint of its own, and will read no other view.
+  void hold_own(const streams::SharedCut& chosen) {
+    auto held = std::make_shared<HeldCut>(HeldCut{chosen.number, {}, cut_.lease});
+    for (std::size_t i = 0; i < results_.size(); ++i)
+      held->results[results_[i].application] = {results_[i].revision, chosen.stops[i]};
+    point_.hold();
+    point_.keep(std::move(held));
+  }
+
   // Views that are behind may skip cuts, so the newest one of this statement's views may not suit a later statement.
   void hold() {
     if (!cut_.shared) return;
@@ -173,7 +184,8 @@ class CutChoice {
     auto held = std::make_shared<HeldCut>();
     const auto choose = [&](const CutMachine& machine) {
       std::optional<streams::SharedCut> shared = shared_with_prompt(machine, running);
-      const bool is_found = shared && shared->number >= floor_;
+      // The block must not see less than a single statement would.
+      const bool is_found = shared && shared->number >= std::max(floor_, chosen.since.number);
       if (is_found) chosen = std::move(*shared);
       *held = held_at(machine, all, chosen.number);
       return is_found || chosen.outdated_at < io::read_wall().ms - prompt_view_ms;

@@ -380,7 +380,7 @@ SqlResult<void> prepare_pull(Session& session, std::span<const PersistentQuery* 
   ReadPoint& point = *session.read_point;
   const bool is_repeatable = point.holds();
   const bool must_wait = wants_recency(session) || !session.changes->is_empty();
-  if (!must_wait && !is_repeatable && session.read_stage == ReadStage::whole) return {};
+  if (!must_wait && !is_repeatable) return {};
   const std::vector<Lineage> readers = lineages_of(session, stores, topics);
   if (readers.empty()) return {};
   HW_TRY(check_transaction(session, readers));
@@ -398,8 +398,6 @@ SqlResult<void> prepare_pull(Session& session, std::span<const PersistentQuery* 
   if (is_repeatable && must_wait)
     if (const std::vector<Lineage> others = other_views(session, readers); !others.empty())
       point.raise(find_floor(session, others, Urgency::later, goes_on).value_or(0));
-  const auto has_cuts = [&](const Lineage& it) { return is_cut_member(session.backend, it.store); };
-  if (session.read_stage == ReadStage::declare && std::ranges::all_of(readers, has_cuts)) point.hold();
   return {};
 }
 
