@@ -223,6 +223,22 @@ class FailedValues(ViewsTest):
         self.assertEqual(self.await_outcome("SELECT n FROM twice", lambda _rows, _warnings, error: not error)[0], [["34"]])
         self.assert_rows("SELECT n FROM twice;", [[34]])
 
+    def test_a_paused_view_does_not_bring_back_the_state_in_which_a_row_failed(self):
+        self.start()
+        self.ksql(table("mended") + "INSERT INTO mended VALUES ('a', 2, 1); INSERT INTO mended VALUES ('b', 0, 1);"
+                  "CREATE MATERIALIZED VIEW fifths AS SELECT SUM(10 / v) AS n FROM mended;")
+        query = self.create("CREATE MATERIALIZED VIEW mended_rows AS SELECT COUNT(*) AS size FROM mended;")
+        self.await_answer("SELECT size FROM mended_rows", ["2"])
+        self.await_failure("SELECT n FROM fifths", "has 1 row in")
+        self.ksql(f"PAUSE {query};")
+        eventually("the pause", lambda: self.explain(query)["phase"] == "PAUSED")
+        self.ksql("INSERT INTO mended VALUES ('b', 5, 1);")
+        self.await_answer("SELECT n FROM fifths", ["7"])
+        both = "SELECT n, size FROM fifths, mended_rows"
+        self.assertIn("is paused", self.failure(both))
+        self.ksql(f"RESUME {query};")
+        self.await_answer(both, ["7", "2"])
+
     def test_the_topic_of_a_view_lacks_a_row_while_it_fails(self):
         self.start()
         self.ksql(table("parted") + "INSERT INTO parted VALUES ('a', 2, 1); INSERT INTO parted VALUES ('b', 0, 1);")

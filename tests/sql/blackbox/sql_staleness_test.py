@@ -66,6 +66,21 @@ class Connectors(StalenessTest):
         self.assertIn("may be old", self.read(view)[1])
         check("was deleted", lambda: create(self.worker, "shop", self.config))
 
+    def test_a_new_view_fills_up_to_the_last_whole_transaction_of_a_stopped_connector(self):
+        database = self.enterContext(Postgres())
+        database.run("CREATE TABLE t (id int PRIMARY KEY, v int); INSERT INTO t VALUES (1, 1)")
+        self.start()
+        self.capture(database, "torn", "public.t")
+        self.declare("t", "v INT", "torn.public.t", "SOURCE")
+        self.await_answer("SELECT v FROM t", ["1"])
+        self.await_answer("SELECT age_ms FROM pg_highwater_answers", ["0"])
+        self.worker.put(path_of("torn", "stop"))
+        self.await_warning_of("SELECT v FROM t", "has been stopped")
+        # As the first event of a transaction whose rest is missing.
+        self.platform.tool("produce", "torn.public.t", "--keys", "|", input='{"id": 2}|{"op": "c", "after": {"id": 2, "v": 1}}\n')
+        self.ksql("CREATE MATERIALIZED VIEW size AS SELECT COUNT(*) AS n FROM t;")
+        self.assertEqual(self.await_outcome("SELECT n FROM size", lambda _rows, _warnings, error: not error)[0], [["1"]])
+
     def test_a_connector_cannot_speak_for_a_prefix_that_it_does_not_write(self):
         database = self.enterContext(Postgres())
         database.run("CREATE TABLE t (id int PRIMARY KEY, v int); CREATE TABLE other (LIKE t INCLUDING ALL); INSERT INTO t VALUES (1, 1)")
