@@ -229,6 +229,13 @@ std::vector<std::string> CaptureReports::staters_of(const std::string& topic, In
   return ids;
 }
 
+std::string CaptureReports::stated_id_of(const std::string& topic, Instant now) const {
+  for (const std::string& id : staters_of(topic, now))
+    if (const KeptStatement* kept = statement_of(id); kept != nullptr && kept->statement.topics.contains(topic))
+      return kept->statement.topics.at(topic).topic_id;
+  return {};
+}
+
 bool CaptureReports::has_plain_writer(const std::string& topic, Instant now) const {
   return std::ranges::any_of(speakers_for(topic, now).writers, [](const Connector* it) {
     return !it->is_deleted() && it->status && !it->status->states_ends;

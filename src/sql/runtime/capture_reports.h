@@ -70,6 +70,8 @@ class CaptureReports {
   bool is_attended(const std::string& topic, Instant now) const;
   // The ids of the connectors that state the topic's ends, or will once they run. Empty if a writer does not.
   std::vector<std::string> staters_of(const std::string& topic, Instant now) const;
+  // The id that their statements have for the topic; empty if they have none.
+  std::string stated_id_of(const std::string& topic, Instant now) const;
   // Whether a connector of the topic reports, but is unable to state its ends.
   bool has_plain_writer(const std::string& topic, Instant now) const;
   // Whether a worker still reports on the connector, and writes its statements here.

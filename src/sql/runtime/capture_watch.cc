@@ -153,7 +153,7 @@ bool CaptureWatch::is_overruled(const std::string& name, const std::string& id) 
 
 std::vector<CaptureWatch::Stater> CaptureWatch::staters_of(const std::string& topic) const {
   const CaptureReports* reports = reports_on(topic);
-  if (reports == nullptr) return {};
+  if (reports == nullptr || misstated_.contains(topic)) return {};
   const Instant now = io::read_monotonic();
   if (continued_.contains(topic) && reports->trouble_of(topic, now) && !present_trouble(topic)) return {};
   const std::string scoped = cdc::scoped_status_topic(topic);
@@ -350,8 +350,12 @@ Milliseconds CaptureWatch::step() {
     if (feed.consumer) read(name, feed);
     if (feed.consumer) mark_if_blank(name, feed);
   }
-  if (io::has_passed(writers_due_)) find_other_writers();
+  if (io::has_passed(writers_due_)) {
+    find_other_writers();
+    checked_ids_.clear();
+  }
   has_news_ = false;
+  find_copied_statements();
   const bool is_decided = decide_topics();
   note_troubles();
   const bool is_settled = std::ranges::all_of(feeds_, [](const auto& entry) { return entry.second.is_settled; });
@@ -427,6 +431,8 @@ void CaptureWatch::pass_kept_statements() {
       for (const auto& [id, statement] : of_feed.reports.valid_statements(io::read_monotonic()))
         if (!is_overruled(name, id)) statements.push_back(stated_ends(statement));
     }
+    for (streams::Ends& ends : statements)
+      for (const std::string& topic : misstated_) ends.erase(topic);
   }
   for (const streams::Ends& ends : statements) cuts_.state(ends);
 }
@@ -530,12 +536,15 @@ void CaptureWatch::on_statement(const std::string& name, const std::string& id, 
   std::optional<cdc::CaptureStatement> statement = value ? cdc::CaptureStatement::parse(*value) : std::nullopt;
   if (value && !statement) return;
   if (statement) statement->keep_scope_of(name);
+  streams::Ends ends;
   const bool counts = [&] {
     const MutexLock lock(mutex_);
+    if (statement) ends = stated_ends(*statement);
+    for (const std::string& topic : misstated_) ends.erase(topic);
     return !is_overruled(name, id);
   }();
   if (statement && counts && feeds_.at(name).is_settled && feeds_.at(std::string(cdc::capture_status_topic)).is_settled)
-    cuts_.state(stated_ends(*statement));
+    cuts_.state(ends);
   const MutexLock lock(mutex_);
   const std::size_t bytes = id.size() + value.value_or("").size();
   has_news_ = reports_.at(name).reports.add_statement(id, std::move(statement), bytes, written_ms) || has_news_;
@@ -570,6 +579,37 @@ void CaptureWatch::note_troubles() {
   std::erase_if(troubles_, is_unused);
   std::erase_if(gaps_, is_unused);
   std::erase_if(continued_, is_unused);
+}
+
+// A connector that takes a snapshot into a new topic has not stated that one yet, so only a current or a lost one
+// shows a difference.
+void CaptureWatch::find_copied_statements() {
+  std::map<std::string, std::string> stated_ids;
+  std::set<std::string> unchecked;
+  {
+    const MutexLock lock(mutex_);
+    std::erase_if(misstated_, [this](const std::string& topic) { return !topics_.contains(topic); });
+    for (const std::string& topic : topics_) {
+      const CaptureReports* reports = reports_on(topic);
+      const std::string id = reports != nullptr ? reports->stated_id_of(topic, io::read_monotonic()) : "";
+      if (id.empty()) misstated_.erase(topic);
+      const std::optional<CaptureTrouble> trouble = present_trouble(topic);
+      if (id.empty() || checked_ids_[topic] == id ||
+          (trouble && !trouble->is_unattended() && !misstated_.contains(topic)))
+        continue;
+      stated_ids[topic] = id;
+      unchecked.insert(topic);
+    }
+  }
+  if (unchecked.empty()) return;
+  const auto metadata = clients_->admin().with({.timeout = watch_request_limit}).describe_topics(unchecked);
+  if (!metadata) return;
+  const MutexLock lock(mutex_);
+  for (const auto& [topic, facts] : metadata->topics) {
+    checked_ids_[topic] = stated_ids[topic];
+    misstated_.erase(topic);
+    if (facts && facts->id != stated_ids[topic]) misstated_.insert(topic);
+  }
 }
 
 // After a rollback, or a move to Debezium, nothing reports. Then only new events show that the capture goes on.

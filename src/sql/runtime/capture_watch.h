@@ -90,6 +90,7 @@ class CaptureWatch {
   void mark_if_blank(const std::string& name, Feed& feed);
   void note_troubles();
   void find_other_writers();
+  void find_copied_statements();
   void await_pass(Instant deadline);
   kafka::Result<std::int64_t> send_request(const Stater& stater, std::chrono::steady_clock::time_point deadline);
   std::map<Stater, std::string> find_unanswered(const std::set<std::string>& topics, const Requests& requests) const
@@ -113,10 +114,11 @@ class CaptureWatch {
   std::int64_t sequence_ = -1;    // of the command that they follow from
   std::map<std::string, Feed> feeds_;
   Instant writers_due_ = {};
-  Instant pass_due_ = {};                      // until then, a step only reads
-  bool has_news_ = false;                      // so a pass is due
-  bool owes_statements_ = false;               // the log of cuts may lack some of those that are kept
-  std::map<std::string, Instant> new_topics_;  // until then, the status topic of their scope may still be created
+  std::map<std::string, std::string> checked_ids_;  // by topic: the stated id that was last compared with its own
+  Instant pass_due_ = {};                           // until then, a step only reads
+  bool has_news_ = false;                           // so a pass is due
+  bool owes_statements_ = false;                    // the log of cuts may lack some of those that are kept
+  std::map<std::string, Instant> new_topics_;       // until then, the status topic of their scope may still be created
 
   mutable Mutex mutex_;
   std::map<std::string, Reports> reports_ HW_GUARDED_BY(mutex_);          // by status topic, while it can be read
@@ -124,6 +126,8 @@ class CaptureWatch {
   std::map<std::string, std::vector<ConnectorGap>> gaps_ HW_GUARDED_BY(mutex_);  // the same
   // By topic: the time of an unattended trouble after which another writer has continued.
   std::map<std::string, std::int64_t> continued_ HW_GUARDED_BY(mutex_);
+  // Their statements are about another topic with the same name, as in a mirror or a restored backup.
+  std::set<std::string> misstated_ HW_GUARDED_BY(mutex_);
   std::set<std::string> stated_ HW_GUARDED_BY(mutex_);  // a topic is in neither of these two until that is known
   std::set<std::string> unstated_ HW_GUARDED_BY(mutex_);
   std::condition_variable changed_;  // those two, or a statement

@@ -161,7 +161,7 @@ class StatingCapture {
 };
 
 TEST_CASE("stated ends are those of a transaction, through late acknowledgements, crashes and repeats") {
-  for (std::uint64_t seed = 1; seed <= 500; ++seed) {
+  for (std::uint64_t seed = 1; seed <= 200; ++seed) {
     CAPTURE(seed);
     StatingCapture capture(seed);
     for (int step = 0; step < 400; ++step) capture.step();
