@@ -130,8 +130,11 @@ class PullRun {
   bool is_over() const { return !continues_ || final_error_; }
 
  private:
-  SqlResult<void> read_store(const streams::Query& query, const streams::Visitor& visitor) const {
-    streams::Result<void> read = running_->application.query(view_.store, query, visitor);
+  SqlResult<void> read_store(const streams::Query& query, const auto& visitor) {
+    streams::Result<void> read = running_->application.query(view_.store, query, [&](const streams::Event& event) {
+      const bool is_empty_page = event.key == nullptr && event.value == nullptr;
+      return is_empty_page ? continues_ = sink_.tick() : visitor(event);
+    });
     if (!read && read.error().kind == streams::Error::Kind::timed_out) return lost_snapshot(*plan_.table);
     return checked(std::move(read));
   }

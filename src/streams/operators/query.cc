@@ -25,6 +25,8 @@ Result<bool> QueryReader::read(const NextPage& next_page, const Visitor& visit) 
   for (Cursor cursor = range_; !cursor.is_done && !error_; cursor.grow_pages()) {
     const Result<std::vector<StoredEntry>> page = next_page(cursor);
     if (!page) return std::unexpected(page.error());
+    // A read at a stop may pass millions of later entries. An empty event lets its visitor keep time meanwhile.
+    if (page->empty() && cursor.stop != 0 && !cursor.is_done && !visit(Event())) return false;
     for (const StoredEntry& entry : *page) {
       const Window window = window_of(format_, entry.slot);
       if (format_.window != KeyWindow::none &&

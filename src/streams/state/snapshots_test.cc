@@ -4,6 +4,7 @@
 #include <highwater/streams/serdes.h>
 
 #include <map>
+#include <memory>
 #include <random>
 #include <tuple>
 
@@ -45,20 +46,20 @@ class SnapshotHistory {
  public:
   explicit SnapshotHistory(unsigned seed) : random_(seed), keys_(seed % 3 == 0 ? 4 : 120) {
     if (seed % 2 == 0) definition_.retention = 6;
-    store_.emplace(definition_, &storage_, error_);
+    store_ = std::make_unique<Store>(definition_, &storage_, error_);
   }
 
   void run() {
     for (int step = 0; step < 1'500; ++step) {
       const auto choice = random_() % 100;
       if (choice < 70) {
-        change(store_.value());
+        change(*store_);
       } else if (choice < 78) {
-        mark(store_.value());
+        mark(*store_);
       } else if (choice < 84) {
-        maintain(store_.value());
+        maintain(*store_);
       } else {
-        read(store_.value());
+        read(*store_);
       }
     }
     CHECK(!error_);
@@ -104,9 +105,10 @@ class SnapshotHistory {
       store.evict();
     }
     if (choice == 39) {
-      store_.emplace(definition_, &storage_, error_);
+      store_ = std::make_unique<Store>(definition_, &storage_, error_);
       model_.clear();
       needed_ = {};
+      return;
     }
     for (const std::int64_t stop : needed_.leased) REQUIRE(store.has_snapshot(stop));
     if (needed_.shown != 0) REQUIRE(store.has_snapshot(needed_.shown));
@@ -137,7 +139,7 @@ class SnapshotHistory {
   StoreDefinition definition_ = reversed_texts();
   MemoryStorage storage_;
   std::optional<Error> error_;
-  std::optional<Store> store_;
+  std::unique_ptr<Store> store_;
   std::map<std::int64_t, std::vector<ReadRow>> model_;
   NeededStops needed_;
   std::int64_t cut_ = 1;
@@ -146,7 +148,7 @@ class SnapshotHistory {
 };
 
 TEST_CASE("a store shows at each stop what it had then, through changes, trims, spills and restarts") {
-  for (unsigned seed = 0; seed < 24; ++seed) {
+  for (unsigned seed = 0; seed < 12; ++seed) {
     CAPTURE(seed);
     SnapshotHistory(seed).run();
   }

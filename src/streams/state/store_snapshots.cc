@@ -1,4 +1,6 @@
 // How a store feeds its Snapshots, and reads a page at a stop.
+#include <algorithm>
+#include <iterator>
 #include <utility>
 
 #include "streams/state/snapshots.h"
@@ -10,6 +12,7 @@ namespace {
 using Place = Snapshots::Place;
 
 constexpr char version_tag = 'u';
+constexpr int max_sparse_pages = 32;
 
 void continue_after(Cursor& cursor, const Place& place) {
   if (cursor.descends) {
@@ -90,12 +93,16 @@ void Store::remember(const Row& row, Cell& cell) {
 // The versions come first and limit the page, because a scan of the storage may have to skip many deleted entries.
 std::vector<StoredEntry> Store::page_at_stop(Cursor& cursor) {
   const Result<Snapshots::Page> former = snapshots_->page(cursor);
-  if (!former) fail(former.error());
-  if (!former || (former->versions.empty() && !former->limit)) return present_page(cursor);
+  if (!former) {
+    fail(former.error());
+    return present_page(cursor);
+  }
+  const std::optional<Place> limit = former->limit;
+  if (former->versions.empty() && !limit) return present_page(cursor);
   Cursor part = cursor;
-  if (former->limit) end_at(part, *former->limit);
+  if (limit) end_at(part, *limit);
   std::vector<StoredEntry> present = present_page(part);
-  const std::optional<Place> last = part.is_done ? former->limit : last_read(part);
+  const std::optional<Place> last = part.is_done ? limit : last_read(part);
   cursor.is_done = !last;
   if (last) continue_after(cursor, *last);
 
@@ -131,6 +138,11 @@ std::vector<StoredEntry> Store::next_page(Cursor& cursor) {
     return {};
   }
   std::vector<StoredEntry> page = cursor.stop != 0 ? page_at_stop(cursor) : present_page(cursor);
+  // A large cut may have added most entries since, and a reader must wait for the busy owner before each page.
+  for (int pages = 1;
+       cursor.stop != 0 && !cursor.is_done && 2 * page.size() < cursor.page_entries && pages < max_sparse_pages;
+       ++pages)
+    std::ranges::move(page_at_stop(cursor), std::back_inserter(page));
   std::erase_if(page, [&](const StoredEntry& entry) { return entry.slot.time < *first_time; });
   return page;
 }
