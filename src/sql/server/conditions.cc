@@ -333,8 +333,11 @@ AnswerCheck::Findings AnswerCheck::find() {
   // What a connector is still sending is not covered by the rounds so far.
   if (has_unsent_rows) since_.reset();
   std::ranges::sort(found, {}, [](const Finding& it) { return std::tie(it.kind, it.text); });
-  lags_ = lags_of(backend, upstream_);
-  find_age();
+  // A read at a cut keeps the age with which it began, however slowly its client takes the rows.
+  if (!cut_) {
+    lags_ = lags_of(backend, upstream_);
+    find_age();
+  }
   return found_ = std::move(found);
 }
 
