@@ -87,6 +87,9 @@ void CutMachine::on_join(const CutReport& report) {
   }
   for (const std::int32_t task : report.tasks) stage.members[task] = report.cut;
   changed_.insert(report.stage.application);
+  // After a long pause, the stage gets the latest cut instead, which may be the same.
+  if (stage.order && stage.order->cut.time < newest_.time - max_skipped_age_ms)
+    stage.ordered = std::exchange(stage.order, nullptr)->cut.number - 1;
   force(report.stage, stage);
   // So a result can be read at once after a start, and also if its application is paused.
   const auto agrees = [&](const auto& member) { return member.second == report.cut; };

@@ -286,7 +286,7 @@ bool TaskInputs::may_process(const Task& task, const TaskInput& next, std::int64
     if (may_hide && !has_no_earlier_unseen(task, input, candidate())) return false;
     if (input.front_timestamp) continue;
     if (!has_no_earlier(task, input, candidate())) return false;
-    has_idle_source = has_idle_source || !input.has_writers;
+    has_idle_source = has_idle_source || (!input.has_writers && !input.is_gated);
   }
   if (!has_idle_source || max_idle_ms <= 0) {
     idle_since_.reset();

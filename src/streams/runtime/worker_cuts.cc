@@ -28,6 +28,13 @@ void mark_result(const SharedTask& shared, CutNumber number) {
     if (store->definition().order) store->mark_cut(number);
 }
 
+// A former owner that does not know of its expulsion may have reported a cut without changes for the tasks.
+bool has_missed_stop(const CutMachine& machine, const CutReport& join, CutNumber whole) {
+  const ResultId result{join.stage.application, join.shape.revision};
+  const std::optional<SharedCut> latest = machine.newest_shared({&result, 1});
+  return latest && latest->stops.front() > whole && latest->outdated_at == max_time;
+}
+
 bool has_read_cut(const Task& task, const TaskInputs& inputs, std::int64_t time) {
   const auto is_read = [](const TaskInput& input) { return input.is_empty() && input.position() >= input.end; };
   return !task.has_deferred_work() && task.next_punctuation(Clock::wall_clock).value_or(max_time) > time &&
@@ -101,8 +108,12 @@ bool Worker::keep_joined(std::int32_t subtopology, StageCut& stage) {
   report.shape = shape_of(subtopology);
   if (stage.epoch == epoch && stage.shape == report.shape) {
     if (!is_applied) return false;
-    if (cuts_->read([&](const CutMachine& it) { return it.has_members(report.stage, report.shape, report.tasks); }))
-      return true;
+    const CutNumber whole = active_tasks(subtopology).front()->whole.number;
+    const auto has_place = [&](const CutMachine& machine) {
+      return machine.has_members(report.stage, report.shape, report.tasks) &&
+             (!stage.shape.is_last || !has_missed_stop(machine, report, whole));
+    };
+    if (cuts_->read(has_place)) return true;
     if (const std::int64_t delay = stage.changed_at + rejoin_interval_ms - monotonic_ms(); delay > 0) {
       *has_cut_news_ = true;
       run_again_in(delay);
