@@ -3,6 +3,7 @@
 #include <fmt/core.h>
 
 #include <algorithm>
+#include <map>
 #include <string>
 #include <utility>
 
@@ -70,15 +71,20 @@ class CutChoice {
     if (results_.empty()) return ReadCut();
     for (const SourcePtr& source : request_.topics)
       if (source->derived) add(session_.engine().query_of(source->name));
+    for (const SourcePtr& source : request_.topics) add_topic(*source);
     const HeldCutPtr held = point_.held();
     HW_TRY(held ? await_held(*held) : await_newest());
     if (!held && point_.holds()) hold();
     if (!cut_.shared) return ReadCut();
+    const auto has_ends = [this, number = cut_.shared->number](const CutMachine& it) { return find_ends(it, number); };
+    if (point_.holds() && !cuts_.read(has_ends))
+      return unavailable(ErrorCause::serialization_failure,
+                         "It is no longer known where a stream ended at the moment that this transaction reads. Run "
+                         "the transaction again.");
     point_.raise(cut_.shared->since.number);
     const bool is_for_cursor = session_.read_stage == ReadStage::declare && !point_.holds() && request_.topics.empty();
     if (!request_.is_short || is_for_cursor) lease(cut_.shared->number);
     if (is_for_cursor) hold_own(*cut_.shared);
-    for (const SourcePtr& source : request_.topics) add_ends(*source, cut_.shared->number);
     return std::move(cut_);
   }
 
@@ -94,6 +100,7 @@ class CutChoice {
   SqlResult<void> await_newest() {
     const auto is_met = [this](const CutMachine& machine) {
       cut_.shared = machine.newest_shared(results_);
+      if (cut_.shared && !find_ends(machine, cut_.shared->number)) cut_.shared.reset();
       return cut_.shared && cut_.shared->number >= floor_;
     };
     if (cuts_.read(is_met)) return {};
@@ -102,7 +109,7 @@ class CutChoice {
       const std::string stopped = find_stopped(session_, cut_.queries, cut_.shared ? floor_ : streams::open_ended);
       const bool is_late = io::has_passed(patience);
       if ((cut_.shared && !stopped.empty()) || (request_.reads_standbys && is_late)) {
-        cut_.is_below_floor = cut_.shared.has_value();
+        is_below_floor_ = cut_.shared.has_value();
         return {};
       }
       HW_TRY(check_queries());
@@ -151,7 +158,7 @@ class CutChoice {
     const std::string behind = quote_identifier(last->target->name) + " is still reading its input.";
     if (cut_.shared) return "The answer would be older than what this session has seen or written. " + behind;
     if (newest != 0)
-      return "The views of this query have no moment in common now. " + (stopped.empty() ? behind : stopped);
+      return "The sources of this query have no moment in common now. " + (stopped.empty() ? behind : stopped);
     if (last->paused)
       return not_available(*last,
                            "Its query is paused, and has no whole result with the table's present definition. RESUME "
@@ -192,7 +199,7 @@ class CutChoice {
     };
     const Instant limit = io::deadline_after(kafka::Milliseconds(prompt_view_ms));
     const std::shared_ptr<void> meanwhile = cuts_.lease({{"", {chosen.number}}});
-    for (bool is_done = cuts_.read(choose) || cut_.is_below_floor; !is_done && !io::has_passed(limit);)
+    for (bool is_done = cuts_.read(choose) || is_below_floor_; !is_done && !io::has_passed(limit);)
       is_done = cuts_.wait(choose, cut_check_interval) || !request_.goes_on();
     for (std::size_t i = 0; i < results_.size(); ++i)
       held->results[results_[i].application] = {results_[i].revision, chosen.stops[i]};
@@ -274,18 +281,28 @@ class CutChoice {
   }
 
   // The ends of a source are fresh only while a view reads it.
-  void add_ends(const Source& source, CutNumber number) {
-    std::string writer;
+  void add_topic(const Source& source) {
     bool is_read = false;
     for (std::size_t i = 0; i < results_.size(); ++i) {
       const PersistentQuery& query = *cut_.queries[i];
-      if (source.derived && query.target->topic == source.topic) writer = results_[i].application;
+      if (source.derived && query.target->topic == source.topic) writers_[source.topic] = results_[i].application;
       for (const AliasedSource& read : query.plan->analysis.sources) is_read |= read.source->topic == source.topic;
     }
-    if (writer.empty() && !is_read) return;
-    cuts_.read([&](const CutMachine& machine) {
-      if (const streams::TopicEnds* ends = machine.ends_at(source.topic, writer, number))
-        cut_.ends[source.topic] = *ends;
+    // Under another name, the topic of a view is no source.
+    const auto writes = [&](const auto& entry) {
+      const PersistentQuery& query = entry.second;
+      return query.kind != PersistentQuery::Kind::source_table && query.target->topic == source.topic &&
+             cuts_.is_member(application_id(session_.backend.settings, query));
+    };
+    if (is_read && std::ranges::none_of(session_.engine().queries(), writes)) writers_.emplace(source.topic, "");
+  }
+
+  // Returns whether the machine still knows all of them.
+  bool find_ends(const CutMachine& machine, CutNumber number) {
+    return std::ranges::all_of(writers_, [&](const auto& entry) {
+      const streams::TopicEnds* ends = machine.ends_at(entry.first, entry.second, number);
+      if (ends != nullptr) cut_.ends[entry.first] = *ends;
+      return ends != nullptr;
     });
   }
 
@@ -294,8 +311,10 @@ class CutChoice {
   streams::CutLog& cuts_;
   ReadPoint& point_;
   const CutNumber floor_ = point_.floor();
-  std::vector<ResultId> results_;  // of cut_.queries
+  std::vector<ResultId> results_;               // of cut_.queries
+  std::map<std::string, std::string> writers_;  // of the scanned topics that end at the cut; empty for a source
   ReadCut cut_;
+  bool is_below_floor_ = false;  // the session has seen a later cut, which a stopped view lacks
 };
 
 }  // namespace
@@ -313,7 +332,7 @@ bool CutRetry::prepare(const Session& session, const ReadCut& lost, Instant dead
   if (error.cause != ErrorCause::snapshot_too_old || !lost.shared || lost.is_held) return false;
   const std::string stopped = find_stopped(session, lost.queries, streams::open_ended);
   if (io::has_passed(deadline) || (!stopped.empty() && count_ >= retries_while_stopped)) {
-    if (!stopped.empty()) error.text = "The views of this query have no moment in common now. " + stopped;
+    if (!stopped.empty()) error.text = "The sources of this query have no moment in common now. " + stopped;
     return false;
   }
   // A busy store keeps the stops that it shares with a slower one only on request.

@@ -24,7 +24,6 @@ struct ReadCut {
   std::optional<streams::SharedCut> shared;     // nothing if no store is read at a cut
   std::vector<const PersistentQuery*> queries;  // in the order of its stops
   streams::Ends ends;                           // of the scanned topics, as far as they are known
-  bool is_below_floor = false;                  // the session has seen a later cut, which a stopped view lacks
   bool is_held = false;                         // an earlier statement has chosen it
   std::shared_ptr<void> lease;
 

@@ -134,6 +134,21 @@ class Combined(CombinedTest):
         self.ksql(f"RESUME {paused};")
         self.assert_rows(join, [[2, 2]])
 
+    def test_a_stream_ends_at_the_cut_of_the_view_beside_it(self):
+        self.start()
+        self.ksql(stream("visits") + "CREATE MATERIALIZED VIEW kept AS SELECT * FROM visits WHERE v > 0;")
+        paused = self.create("CREATE MATERIALIZED VIEW counted AS SELECT k, COUNT(*) AS n FROM kept GROUP BY k;")
+        both = "SELECT (SELECT COUNT(*) FROM kept), SUM(n) FROM counted;"
+        self.insert("visits", [("a", 1), ("b", 2)])
+        self.assert_rows(both, [[2, 2]])
+        self.ksql(f"PAUSE {paused};")
+        eventually("the pause", lambda: self.explain(paused)["phase"] == "PAUSED")
+        self.insert("visits", [("c", 3)])
+        self.assert_rows("SELECT COUNT(*) FROM kept;", [[3]])
+        self.assertEqual(self.rows(both), [[2, 2]])
+        self.ksql(f"RESUME {paused};")
+        self.assert_rows(both, [[3, 3]])
+
     def test_a_stream_is_paged_but_not_combined(self):
         self.start()
         self.ksql(stream("events") + table("declared"))
