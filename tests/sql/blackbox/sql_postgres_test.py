@@ -213,7 +213,8 @@ class Statements(PostgresTest):
         self.start()
         self.ksql(stream("batched") + "CREATE MATERIALIZED VIEW batches AS SELECT k, COUNT(*) AS n FROM batched GROUP BY k;")
         insert = "INSERT INTO batched VALUES ('a', 1)"
-        for text, expected in ((f"{insert}; INSERT INTO absent VALUES (1)", "42P01.*Changes already applied: 1"), (f"BEGIN; {insert}", "WARNING.*support transactions"),
+        for text, expected in ((f"{insert}; CREATE TYPE a AS INT; INSERT INTO absent VALUES (1)", "42P01.*Changes already applied: 2"),
+                               ("BEGIN; DROP TYPE a", "WARNING.*takes effect at once"),
                                (f"BEGIN READ ONLY; RESET ALL; DISCARD ALL; {insert}", "25006"),
                                ("SET 'ksql.query.pull.table.scan.enabled' = 'false'; RESET ALL; SELECT k FROM batches WHERE n < 0", "^SET\nRESET$")):
             with self.subTest(text):

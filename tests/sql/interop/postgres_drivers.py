@@ -12,7 +12,6 @@ from pathlib import Path
 from tests.harness import downloads
 from tests.harness.databases.postgres import PASSWORD, PROGRAMS, USER, Postgres
 from tests.sql.support.postgres_port import PostgresTest
-from tests.sql.support.server import eventually
 
 downloads.make_importable("postgres-drivers", first=True)
 import pandas  # noqa: E402
@@ -141,7 +140,8 @@ class TypesTest(PostgresTest):
             connection.execute(f"CREATE TABLE written (id INT PRIMARY KEY, {columns}) WITH (kafka_topic='written', format='JSON', partitions=2)")
             fill(connection, [value for _, value, _ in NESTED])
             connection.execute(view)
-            eventually("the rows", lambda: len(connection.execute(ALL).fetchall()) == 5)
+            connection.commit()
+            self.assertEqual(len(connection.execute(ALL).fetchall()), 5)
         for name, read in readers.items():
             with self.subTest(name):
                 expected = list(map(repr, read(reference)))
@@ -161,6 +161,20 @@ class Drivers(TypesTest):
 
     def test_every_client_reads_every_type(self):
         self.compare_readers(self.url, READERS)
+
+    def test_psycopg_commits_and_rolls_back(self):
+        self.psql("CREATE STREAM kept (n INT) WITH (kafka_topic='kept', value_format='JSON', partitions=2)",
+                  "CREATE MATERIALIZED VIEW kept_count AS SELECT count(*) AS n FROM kept")
+        for number, driver in enumerate((psycopg, psycopg2), 1):
+            connection = driver.connect(self.url)
+            cursor = connection.cursor()
+            for end in connection.rollback, connection.commit:
+                cursor.executemany("INSERT INTO kept VALUES (%s)", [(n,) for n in range(100)])
+                end()
+            cursor.execute("SELECT n FROM kept_count")
+            self.assertEqual(cursor.fetchall(), [(100 * number,)])
+            cursor.execute("INSERT INTO kept VALUES (0)")
+            connection.close()
 
     def test_psycopg_pipelines_streams_and_cancels(self):
         with psycopg.connect(self.url, autocommit=True) as connection:
