@@ -46,10 +46,10 @@ struct TestHost final : ConnectionHost {
 
   std::unique_ptr<Reply> start(const Call& call) override {
     last = Call::decode(call.encode()).value();
+    holds_cut = holds_cut || call.repeats_reads;
     auto reply = std::make_unique<FixedReply>();
     if (call.statement.contains("wait")) return reply;
     if (call.statement.contains("lost")) append_report(reply->bytes, Severity::error, {sqlstate::system_error, "Lost"});
-    holds_cut = holds_cut || call.repeats_reads;
     if (call.kind == Call::Kind::execute && changes_rows(call.statement) && reply->bytes.empty()) {
       deferred.push_back(call.statement);
       append_message(reply->bytes, deferred_message);

@@ -77,6 +77,7 @@ class Sessions(PostgresTest):
             return writer.query("SELECT (SELECT n FROM total), count(*) FROM shown")
 
         reader.query(put(100))
+        yield reader.query("SELECT n FROM total")
         reader.query("BEGIN ISOLATION LEVEL REPEATABLE READ")
         yield reader.query(ALL)
         for number in range(101, 121):
@@ -161,7 +162,10 @@ class Sessions(PostgresTest):
             self.insert("plain", [("a", 1)])
             self.assertEqual(self.rows("SELECT n FROM counted;", properties={"real_time_recency": True}), [[number]])
         source.query("INSERT INTO items VALUES (6, 1)")
-        self.assertEqual(client.query("BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT n FROM counted; SELECT n FROM total; COMMIT"), [["5"], ["6"]])
+        block = "ROLLBACK; BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT n FROM counted; SELECT n FROM total; COMMIT\0"
+        # A block does not wait long for the views that its first query does not read.
+        rows = eventually("a block without a serialization failure", lambda: [client.exchange(b"Q", block)] * ("C40001" not in client.error))
+        self.assertEqual(rows, [[["5"], ["6"]]], client.error)
         self.assertEqual(worker.put("/connectors/recent/stop").status // 100, 2)
         eventually("the refusal", lambda: re.search("58000.*could lack the latest commits", refusal(client, "SELECT n FROM total")))
         self.assertEqual(client.query("SELECT n FROM counted"), [["5"]])
