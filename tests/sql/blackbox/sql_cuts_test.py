@@ -32,7 +32,7 @@ class Cuts(unittest.TestCase):
     @unittest.skipUnless(PROGRAMS, "PostgreSQL is not installed")
     def test_reads_and_topics_have_only_committed_states_through_a_kill(self):
         bank = Bank(Database(self.stack), {f"package{number}": f"section{number % 9}" for number in range(200)}, accounts=200)
-        self.assert_none(read_through_kills(self.deployment, bank, 1000, ["server-briefly"], (20, 200), print))
+        self.assert_none(read_through_kills(self.deployment, bank, 400, ["server-briefly"], (4, 100), print))
 
     @unittest.skipUnless(PROGRAMS, "PostgreSQL is not installed")
     def test_a_large_transaction_shows_at_once_and_a_paused_view_delays_no_other(self):

@@ -90,6 +90,7 @@ def running(actions: Sequence[Callable[[], object]], interval: float) -> Iterato
 class Reader:
     def __init__(self, name: str, connect: Callable[[contextlib.ExitStack], Read], history: History, queries: Sequence[str]) -> None:
         self.name, self.connect, self.history, self.queries = name, connect, history, queries
+        self.round: list[str] = []
         self.stack = contextlib.ExitStack()
         self.read: Read | None = None
         self.floor = 0  # the earliest commit that explains the session's last answer
@@ -103,7 +104,8 @@ class Reader:
         self.longest_gap = 0.0
 
     def step(self) -> None:
-        query = random.choice(self.queries)
+        self.round = self.round or random.sample(self.queries, len(self.queries))
+        query = self.round.pop()
         try:
             if self.read is None:
                 self.read, self.floor, self.floors = self.connect(self.stack), 0, {}
