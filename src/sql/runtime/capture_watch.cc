@@ -3,6 +3,7 @@
 #include <fmt/core.h>
 
 #include <algorithm>
+#include <chrono>
 #include <future>
 #include <utility>
 
@@ -198,8 +199,8 @@ std::string CaptureWatch::describe_silence(const std::string& topic) const {
     if (kept != nullptr && kept->statement.held.contains(topic))
       return fmt::format("The connector of topic '{}' is sending the table's rows again", topic);
     return fmt::format(
-        "The connector of topic '{}' has not reached its database's present position. Its worker must be allowed to "
-        "read the topic '{}'",
+        "The connector of topic '{}' has not reached its database's present position. It is behind, or reads a "
+        "replica that is, or its worker may not read the topic '{}'",
         topic, stater.first);
   }
   return "The state of the connectors is not known yet";
@@ -226,8 +227,7 @@ std::map<CaptureWatch::Stater, std::string> CaptureWatch::find_unanswered(const 
 }
 
 // Returns its offset.
-kafka::Result<std::int64_t> CaptureWatch::send_request(const Stater& stater,
-                                                       std::chrono::steady_clock::time_point deadline) {
+kafka::Result<std::int64_t> CaptureWatch::send_request(const Stater& stater, Instant deadline) {
   const auto failed = [&](const std::string& reason) {
     return absent_statement(fmt::format("Cannot ask the connector for its database's position through topic '{}': {}",
                                         stater.first, reason));
@@ -241,7 +241,9 @@ kafka::Result<std::int64_t> CaptureWatch::send_request(const Stater& stater,
                                       [outcome](const auto& result) { outcome->set_value(result); });
   if (!sent) return failed(sent.error().text);
   static_cast<void>((*producer)->flush(Milliseconds(0)));
-  if (future.wait_until(deadline) != std::future_status::ready) return failed("the brokers have not answered");
+  if (future.wait_for(std::min<Milliseconds>(io::time_until(deadline), std::chrono::minutes(1))) !=
+      std::future_status::ready)
+    return failed("the brokers have not answered");
   const kafka::Result<kafka::Delivered> delivered = future.get();
   if (!delivered) return failed(delivered.error().text);
   if (delivered->offset < 0) return failed("this server's producers have acks=0");
@@ -249,24 +251,22 @@ kafka::Result<std::int64_t> CaptureWatch::send_request(const Stater& stater,
 }
 
 // A worker that has just started misses the earlier requests. The answer to a later one serves as well.
-kafka::Result<void> CaptureWatch::await_present(const std::set<std::string>& topics,
-                                                std::chrono::steady_clock::time_point deadline) {
-  using Clock = std::chrono::steady_clock;
+kafka::Result<void> CaptureWatch::await_present(const std::set<std::string>& topics, Instant deadline) {
   const kafka::BlockingScope blocking;
-  const Clock::time_point resumed = Clock::now() + watch_interval;  // the report of that may be on its way
+  const Instant resumed = io::deadline_after(watch_interval);  // the report of that may be on its way
   Requests requests;
-  for (Clock::time_point request_due = {};;) {
+  for (Instant request_due = {};;) {
     MutexLock lock(mutex_);
     const std::map<Stater, std::string> unanswered = find_unanswered(topics, requests);
     if (unanswered.empty()) return {};
     for (const auto& [stater, topic] : unanswered) {
       const std::optional<CaptureTrouble> trouble = present_trouble(topic);
       const bool is_halted = trouble && trouble->state >= cdc::CaptureState::paused;
-      if (Clock::now() >= (is_halted ? std::min(deadline, resumed) : deadline))
+      if (io::has_passed(is_halted ? std::min(deadline, resumed) : deadline))
         return absent_statement(describe_silence(topic));
     }
-    if (Clock::now() < request_due) {
-      lock.wait_until(changed_, std::min(deadline, request_due));
+    if (!io::has_passed(request_due)) {
+      lock.wait_until(changed_, std::chrono::steady_clock::now() + io::time_until(std::min(deadline, request_due)));
       continue;
     }
     lock.unlock();
@@ -276,7 +276,7 @@ kafka::Result<void> CaptureWatch::await_present(const std::set<std::string>& top
       if (!offset && !requests.contains(stater)) return std::unexpected(offset.error());
       if (offset) requests.try_emplace(stater, *offset);
     }
-    request_due = Clock::now() + repeated_request_interval;
+    request_due = io::deadline_after(repeated_request_interval);
   }
 }
 

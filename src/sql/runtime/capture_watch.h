@@ -2,7 +2,6 @@
 // tells the log of cuts where their transactions end, or that nobody states this. Thread-safe.
 #pragma once
 
-#include <chrono>
 #include <condition_variable>
 #include <functional>
 #include <map>
@@ -47,8 +46,7 @@ class CaptureWatch {
   std::optional<CaptureAge> as_of(const std::string& topic) const;
   // Waits until the log of cuts has statements with all that the databases of these topics have committed before the
   // call. It skips the topics that nobody states. The error names the connector.
-  kafka::Result<void> await_present(const std::set<std::string>& topics,
-                                    std::chrono::steady_clock::time_point deadline);
+  kafka::Result<void> await_present(const std::set<std::string>& topics, Instant deadline);
 
   // For a statement about a captured table. Returns a warning if nobody states its transactions. `user` is not
   // null if rights may be limited to a prefix, and creates the status topic there. Blocks for a few seconds at most.
@@ -92,7 +90,7 @@ class CaptureWatch {
   void find_other_writers();
   void find_copied_statements();
   void await_pass(Instant deadline);
-  kafka::Result<std::int64_t> send_request(const Stater& stater, std::chrono::steady_clock::time_point deadline);
+  kafka::Result<std::int64_t> send_request(const Stater& stater, Instant deadline);
   std::map<Stater, std::string> find_unanswered(const std::set<std::string>& topics, const Requests& requests) const
       HW_REQUIRES(mutex_);
   std::string describe_silence(const std::string& topic) const HW_REQUIRES(mutex_);

@@ -162,8 +162,7 @@ class InputWait {
     const auto is_readable = [&](const std::string& topic) {
       return require(*session_.user, api::AclOperation::read, topic).has_value();
     };
-    const kafka::Result<void> present =
-        backend_.captures.await_present(captured, std::chrono::steady_clock::now() + io::time_until(deadline_));
+    const kafka::Result<void> present = backend_.captures.await_present(captured, deadline_);
     if (!present && !std::ranges::all_of(captured, is_readable))
       return refusal("An upstream connector does not answer.");
     if (!present) return refusal(present.error().text + (present.error().text.ends_with('.') ? "" : "."));

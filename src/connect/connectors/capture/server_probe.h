@@ -16,6 +16,7 @@ struct ReplicaStatus {
   bool is_replica = false;
   bool is_running = false;
   std::optional<std::int64_t> lag_ms = {};  // nothing if it is unknown
+  bool may_change = true;                   // while the stream lasts
 };
 
 // `Place` is a position in the log. Times are monotonic_ms().
@@ -43,13 +44,19 @@ class ServerProbe {
       answered_ = asked_;
     };
     settle();
-    if (!awaited_ && requested_ > asked_ && monotonic_ms() >= retry_at_ms_) {
+    if (!awaited_ && !asked_ms_ && requested_ > asked_) {
       asked_ = requested_;
+      asked_ms_ = monotonic_ms();
+      if (replica_.is_replica) check_at_ms_ = 0;
+    }
+    if (monotonic_ms() >= std::max(check_at_ms_, retry_at_ms_)) on_replica(ask(queries_.read_replica));
+    // A replica must first have what its source had at the request.
+    if (asked_ms_ && monotonic_ms() >= retry_at_ms_ && (!replica_.is_replica || replicated_ms_ >= asked_ms_)) {
+      asked_ms_.reset();
       if (auto end = ask(queries_.read_log_end)) awaited_ = std::move(*end);
       keep_until_ms_ = monotonic_ms() + keep_ms;
       settle();
     }
-    if (monotonic_ms() >= std::max(check_at_ms_, retry_at_ms_)) on_replica(ask(queries_.read_replica));
     if (!replica_.is_replica && monotonic_ms() >= keep_until_ms_) connection_.reset();
   }
 
@@ -66,6 +73,7 @@ class ServerProbe {
 
  private:
   static constexpr std::int64_t replica_interval_ms = 1500;
+  static constexpr std::int64_t awaited_interval_ms = 200;
   static constexpr std::int64_t primary_interval_ms = 60'000;
   static constexpr std::int64_t retry_ms = 5000;  // the stream rests during each attempt
   static constexpr std::int64_t keep_ms = 60'000;
@@ -91,7 +99,8 @@ class ServerProbe {
     if (status) replica_ = *status;
     if (status && !replica_.is_replica) replicated_ms_ = now;
     if (status && replica_.lag_ms) replicated_ms_ = std::max(replicated_ms_, std::optional(now - *replica_.lag_ms));
-    check_at_ms_ = now + (replica_.is_replica ? replica_interval_ms : primary_interval_ms);
+    check_at_ms_ = replica_.may_change ? now + primary_interval_ms : INT64_MAX;
+    if (replica_.is_replica) check_at_ms_ = now + (asked_ms_ ? awaited_interval_ms : replica_interval_ms);
   }
 
   Queries queries_;
@@ -102,7 +111,8 @@ class ServerProbe {
   std::int64_t requested_ = 0;
   std::int64_t asked_ = 0;
   std::int64_t answered_ = 0;
-  std::optional<Place> awaited_;  // the end of the log for asked_
+  std::optional<std::int64_t> asked_ms_;  // until the server is asked
+  std::optional<Place> awaited_;          // the end of the log for asked_
   ReplicaStatus replica_;
   std::optional<std::int64_t> replicated_ms_;  // when the server last had all commits of its source
   std::int64_t check_at_ms_ = 0;

@@ -102,7 +102,8 @@ void ChangeStream::on_pause() {
   const std::int64_t now_ms = monotonic_ms();
   if (reader_.log().is_after_heartbeat()) {
     current_ms_ = now_ms;
-    has_had_heartbeat_ = true;
+    // MySQL also sends them while it skips the transactions before the GTIDs of the start.
+    has_had_heartbeat_ = !reader_.log().started_by_gtid();
   }
   if (current_ms_ < log_end_ms_ && reader_.log().end() >= log_end_) current_ms_ = log_end_ms_;
   if (current_ms_ < log_end_ms_ || now_ms - *current_ms_ < log_end_interval_ms || now_ms < next_probe_ms_) return;

@@ -91,8 +91,8 @@ class ChangeStream {
   LoggedStatements logged_statements_;
   Coordinates repeats_end_;  // while capture::Repeats is open
   bool has_moved_ = false;
-  bool has_heard_ = false;  // an event or a heartbeat, since the log was last idle
-  bool has_had_heartbeat_ = false;
+  bool has_heard_ = false;                // an event or a heartbeat, since the log was last idle
+  bool has_had_heartbeat_ = false;        // at the end of the log
   std::optional<Coordinates> paused_at_;  // where the log was last idle
   std::optional<std::int64_t> current_ms_;
   Coordinates log_end_;  // the server's at this time:

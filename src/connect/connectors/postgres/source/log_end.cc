@@ -18,7 +18,7 @@ TaskResult<bool> is_flushed(postgres::Connection& connection, Lsn end) {
 // Every user sees whether there is a receiver. The time of the last replayed commit is by the primary's clock.
 TaskResult<capture::ReplicaStatus> read_standby_status(postgres::Connection& connection) {
   HW_ASSIGN(const postgres::Rows recovery, connection.query("SELECT pg_is_in_recovery()"));
-  if (!recovery.flag(0, 0)) return capture::ReplicaStatus();
+  if (!recovery.flag(0, 0)) return capture::ReplicaStatus{.may_change = false};
   HW_ASSIGN(const postgres::Rows rows,
             connection.query("SELECT EXISTS (SELECT FROM pg_stat_wal_receiver) AND NOT pg_is_wal_replay_paused(), "
                              "pg_last_wal_replay_lsn() >= pg_last_wal_receive_lsn(), "
