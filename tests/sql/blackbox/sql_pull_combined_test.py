@@ -7,7 +7,9 @@ import sqlite3
 import time
 import unittest
 
+from tests.harness.servers import free_port
 from tests.harness.wire.keyed_records import murmur2
+from tests.sql.support.postgres_client import Client
 from tests.sql.support.results import ResultsTest, table
 from tests.sql.support.server import eventually, stream
 
@@ -148,6 +150,24 @@ class Combined(CombinedTest):
         self.assertEqual(self.rows(both), [[2, 2]])
         self.ksql(f"RESUME {paused};")
         self.assert_rows(both, [[3, 3]])
+
+    def test_a_stream_whose_end_at_the_cut_is_unknown_is_refused(self):
+        port = free_port()
+        server = self.start({"highwater.sql.postgres.listener": f"127.0.0.1:{port}"})
+        self.ksql(stream("taps"))
+        paused = self.create("CREATE MATERIALIZED VIEW tallied AS SELECT k, COUNT(*) AS n FROM taps GROUP BY k;")
+        both = "SELECT (SELECT COUNT(*) FROM taps), SUM(n) FROM tallied"
+        self.insert("taps", [("a", 1), ("b", 2)])
+        self.assert_rows("SELECT SUM(n) FROM tallied;", [[2]])
+        self.ksql(f"PAUSE {paused};")
+        eventually("the pause", lambda: self.explain(paused)["phase"] == "PAUSED")
+        self.insert("taps", [("c", 3)])
+        self.assertEqual(Client(self, port).query(both), [["2", "2"]])
+        self.assertEqual(server.stop(), 0)
+        server.start().wait_ready()
+        self.assert_rows("SELECT SUM(n) FROM tallied;", [[2]])
+        with self.assertRaisesRegex(AssertionError, f"no moment in common now. Query {paused} is paused"):
+            Client(self, port).query(both)
 
     def test_a_stream_is_paged_but_not_combined(self):
         self.start()
