@@ -69,6 +69,7 @@ class Statements(AnswersTest):
         self.check_recent_reads(replica.sql)
         replica.sql("STOP SLAVE")
         primary.sql("INSERT INTO t VALUES (1, 1)")
+        self.failure("SET statement_timeout = 1000; " + RECENT)
         self.await_warning_of(TOTAL, "reads a replica that has stopped replicating")
         replica.sql("START SLAVE")
         self.await_answer(TOTAL, ["7"])
