@@ -65,6 +65,8 @@ class CutMachine {
   // Whether all tasks that have the result have started.
   bool has_joined(const ResultId& result) const;
   bool has_order(const std::string& application) const;
+  // Whether any stage is working on this cut or a later one.
+  bool has_order_from(CutNumber number) const;
 
   // The first invariant that does not hold; empty if all do.
   std::string broken_invariant() const;

@@ -113,6 +113,11 @@ bool CutMachine::has_order(const std::string& application) const {
   return false;
 }
 
+bool CutMachine::has_order_from(CutNumber number) const {
+  return std::ranges::any_of(
+      stages_, [number](const auto& entry) { return entry.second.order && entry.second.order->cut.number >= number; });
+}
+
 std::string CutMachine::broken_invariant() const {
   for (const auto& [topic, source] : sources_) {
     if (!source.is_open()) return "a source has no present ends";

@@ -16,7 +16,9 @@ namespace highwater::streams {
 namespace {
 
 // Each cut costs every stage that it changes a commit. The first change after a pause does not wait.
-constexpr std::int64_t min_cut_interval_ms = 10;
+const std::int64_t min_cut_interval_ms = std::atoi(std::getenv("HW_GAP") ? std::getenv("HW_GAP") : "10");
+// Up to here, a cut waits until the one before it has passed all stages, since both would compete for the processors.
+const std::int64_t max_cut_interval_ms = std::atoi(std::getenv("HW_CAP") ? std::getenv("HW_CAP") : "50");
 constexpr std::int64_t min_tick_interval_ms = 250;  // for cuts that only the clock needs
 constexpr std::int64_t cut_log_retry_ms = 500;
 
@@ -225,8 +227,10 @@ kafka::Milliseconds CutLog::propose() {
   const std::int64_t due = machine_.next_due();
   if (!has_new_ends_ && due == max_time) return kafka::Task::until_woken;
   const std::int64_t since = monotonic_ms() - advanced_at_;
+  const bool is_busy = since < max_cut_interval_ms && machine_.has_order_from(advanced_to_);
+  const std::int64_t interval = is_busy ? max_cut_interval_ms : min_cut_interval_ms;
   const std::int64_t delay =
-      has_new_ends_ ? min_cut_interval_ms - since : std::max(due - wall_clock_ms(), min_tick_interval_ms - since);
+      has_new_ends_ ? interval - since : std::max(due - wall_clock_ms(), min_tick_interval_ms - since);
   if (delay > 0) return Milliseconds(std::min<std::int64_t>(delay, INT32_MAX));
   queue_advance();
   return kafka::Task::at_once;
@@ -286,7 +290,10 @@ void CutLog::apply(const CutReport& report, std::int64_t offset, std::set<std::s
   }
   // The stage may read a topic whose statements were not sent, or that another server has not read yet.
   if (report.kind == CutReport::Kind::join) has_new_ends_ = true;
+  const CutNumber before = machine_.newest().number;
   changed.merge(machine_.apply(report, offset));
+  if (report.kind == CutReport::Kind::advance && machine_.newest().number > before)
+    advanced_to_ = machine_.newest().number;
 }
 
 kafka::Result<void> CutLog::receive() {

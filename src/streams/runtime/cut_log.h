@@ -115,6 +115,7 @@ class CutLog {
   bool has_new_ends_ HW_GUARDED_BY(mutex_) = false;
   std::int64_t advance_sequence_ HW_GUARDED_BY(mutex_) = 0;  // of the last advance
   std::int64_t advanced_at_ HW_GUARDED_BY(mutex_) = 0;
+  CutNumber advanced_to_ HW_GUARDED_BY(mutex_) = 0;  // by any server
   std::vector<CutReport> outbox_ HW_GUARDED_BY(mutex_);
   std::int64_t sequence_ HW_GUARDED_BY(mutex_) = 0;
   std::int64_t applied_sequence_ HW_GUARDED_BY(mutex_) = 0;  // at most sequence_
