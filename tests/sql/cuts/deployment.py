@@ -44,7 +44,7 @@ class Deployment:
         self.stack, self.layout = stack, layout
         self.limits: list[EnforcedLimit] = []
         stack.callback(lambda: [limit.close() for limit in self.limits])
-        self.cluster = self.start_cluster(stack.enter_context(tempfile.TemporaryDirectory(prefix="highwater-cuts-")))
+        self.cluster = self.start_cluster(stack.enter_context(tempfile.TemporaryDirectory(prefix="highwater-cuts-", ignore_cleanup_errors=True)))
         self.platform = stack.enter_context(Platform(layout.binary, bootstrap=",".join(node.bootstrap for node in self.cluster.brokers())))
         stack.callback(self.keep_logs)
         self.registry = self.start("registry", {})

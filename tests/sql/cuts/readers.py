@@ -15,7 +15,7 @@ from tests.harness.services import Service
 from tests.harness.waiting import until
 from tests.sql.cuts.databases import Row
 from tests.sql.cuts.deployment import LIMIT_SECONDS, Deployment, as_text
-from tests.sql.cuts.history import History, answer_of
+from tests.sql.cuts.history import Answer, History, answer_of
 from tests.sql.support.postgres_client import Client
 
 # Returns the rows, and whether they came with a warning.
@@ -95,7 +95,7 @@ class Reader:
         self.read: Read | None = None
         self.floor = 0  # the earliest commit that explains the session's last answer
         self.floors: dict[str, int] = {}  # the same for each query
-        self.reached: dict[str, int] = {}  # the same, also from earlier sessions
+        self.last: dict[str, Answer] = {}  # the last right answer to each query
         self.commits: set[int] = set()
         self.answers = self.warnings = 0
         self.failures: collections.Counter[str] = collections.Counter()
@@ -131,6 +131,10 @@ class Reader:
         self.failures[re.sub(r"(?<=[ _:-])\d+|CTAS_\w+", "…", message)[:200]] += 1
         time.sleep(0.2)
 
+    def behind(self, commit: int) -> list[str]:
+        """The queries whose last answer is not that of this commit or a later one."""
+        return [query for query in self.queries if self.history.answers[query].first_with(self.last.get(query), commit) is None]
+
     def floor_of(self, query: str) -> int:
         return self.floor
 
@@ -138,7 +142,8 @@ class Reader:
         answer, answers = answer_of(rows), self.history.answers[query]
         floor = self.floor_of(query)
         if (commit := answers.first_with(answer, floor)) is not None:
-            self.floor = self.floors[query] = self.reached[query] = commit
+            self.floor = self.floors[query] = commit
+            self.last[query] = answer
             self.commits.add(commit)
         elif answer in answers.changes:
             self.faults.append(("a session goes back", f"{self.name}: {query} has the answer of commits {answers.changes[answer][-2:]} after commit {floor}"))
@@ -187,24 +192,19 @@ class Readers:
         try:
             until(seconds, what, lambda: any(check() for check in self.checks) or condition())
         except BaseException as error:
-            error.add_note("\n".join([f"while waiting for {what}", *self.summary(), *describe(self.faults()), *self.laggards()]))
+            error.add_note("\n".join([f"while waiting for {what}", *self.summary(), *describe(self.faults())]))
             raise
         return time.monotonic() - begun
 
     def await_newest(self, what: str, readers: Sequence[Reader] = (), seconds: float = LIMIT_SECONDS) -> float:
         """Until these readers, or all, have had the present answer to each query, or a later one."""
         newest = self.history.newest
-
-        def has_reached(reader: Reader, query: str) -> bool:
-            return query in reader.reached and reader.reached[query] >= wanted[query]
-
-        with self.history.lock:
-            wanted = {query: self.history.answers[query].changes[answer][-1] for query, answer in self.history.latest.items()}
-        return self.await_true(f"commit {newest} {what}", lambda: all(has_reached(it, query) for it in readers or self.all for query in it.queries), seconds)
-
-    def laggards(self) -> list[str]:
-        return [f"{reader.name} last read commit {reader.reached.get(query)} from {query}" for reader in self.all
-                for query in sorted(reader.queries, key=lambda query, reader=reader: reader.reached.get(query, -1))[:3]]
+        readers = readers or self.all
+        try:
+            return self.await_true(f"commit {newest} {what}", lambda: not any(reader.behind(newest) for reader in readers), seconds)
+        except BaseException as error:
+            error.add_note("\n".join(f"{reader.name} lacks it in {reader.behind(newest)}" for reader in readers))
+            raise
 
     def summary(self) -> list[str]:
         failures = sum((reader.failures for reader in self.all), collections.Counter())

@@ -75,7 +75,7 @@ def read_through_kills(deployment: Deployment, bank: Bank, reads: int, kills: Se
     with readers.reading(rates[1]):
         with running(writers, len(writers) / rates[0]) as check:
             readers.checks += [check, watch_processes(deployment)]
-            readers.await_true("the first answers", lambda: all(len(reader.reached) + len(reader.faults) >= len(QUERIES) for reader in readers.all))
+            readers.await_true("the first answers", lambda: all(len(reader.last) + len(reader.faults) >= len(QUERIES) for reader in readers.all))
             for number, kind in enumerate([*kills, None], 1):
                 share = reads * number // (len(kills) + 1)
                 readers.await_true(f"{share} answers", lambda share=share: readers.answers() >= share, LIMIT_SECONDS + reads / 20)
