@@ -4,8 +4,9 @@
 #include <algorithm>
 #include <array>
 #include <deque>
-#include <random>
+#include <tuple>
 
+#include "common/foundation/base/random.h"
 #include "streams/cuts/cut_machine.h"
 
 namespace highwater::streams::test_cuts {
@@ -146,7 +147,7 @@ class CutHistory {
     bool must_report = false;
   };
 
-  std::size_t pick(std::size_t count) { return random_() % count; }
+  std::size_t pick(std::size_t count) { return random_.below(count); }
   bool chance(std::size_t one_in) { return pick(one_in) == 0; }
   void fail(const std::string& text) {
     if (violation.empty()) violation = text;
@@ -374,7 +375,7 @@ class CutHistory {
   static std::vector<ResultId> all_results() { return {{"left"}, {"right"}, {"both"}, {"top"}, {"aside"}}; }
   void read() {
     std::vector<ResultId> results = all_results();
-    std::ranges::shuffle(results, random_);
+    for (ResultId& result : results) std::swap(result, results[pick(results.size())]);
     results.resize(1 + pick(3));
     if (const Server& server = servers_.at(pick(2)); server.is_alive) check_read(server, results);
   }
@@ -407,7 +408,7 @@ class CutHistory {
            std::ranges::all_of(std::array{"a", "b", "plain"}, is_covered) && std::ranges::all_of(tasks_, has_stop);
   }
 
-  std::mt19937_64 random_;
+  Random random_;
   Faults faults_;
   Bug bug_;
   std::int64_t now_ = 1;
