@@ -170,35 +170,40 @@ SqlResult<InsertedRecord> RowInserter::encode(const Row& row) {
   return record;
 }
 
-SqlResult<InsertedRow> evaluate_insert(const Statement& statement, const Catalog& catalog) {
+SqlResult<std::vector<InsertedRow>> evaluate_insert(const Statement& statement, const Catalog& catalog) {
   HW_ASSIGN(const SourcePtr target, catalog.require_source(statement.name, statement.position));
   HW_TRY(check_takes_values(*target, statement.position));
   const std::vector<ColumnDefinition> columns = inserted_columns(statement, *target);
-  if (columns.size() != statement.values.size()) {
-    return invalid(fmt::format("Expected {} values, but got {}.", columns.size(), statement.values.size()),
-                   statement.position);
-  }
-  InsertedRow inserted{target, Row(target->columns.size())};
   std::set<std::string_view> seen;
-  for (std::size_t i = 0; i < columns.size(); ++i) {
-    if (!seen.insert(columns[i].name).second) return invalid("This column is listed twice.", columns[i].position);
-    HW_TRY(assign_column(columns[i], *statement.values[i], catalog, inserted));
+  for (const ColumnDefinition& column : columns)
+    if (!seen.insert(column.name).second) return invalid("This column is listed twice.", column.position);
+  std::vector<InsertedRow> rows;
+  for (const std::vector<ExprPtr>& values : statement.rows) {
+    if (columns.size() != values.size())
+      return invalid(fmt::format("Expected {} values, but got {}.", columns.size(), values.size()),
+                     rows.empty() ? statement.position : values[0]->position);
+    rows.push_back({target, Row(target->columns.size())});
+    for (std::size_t i = 0; i < columns.size(); ++i)
+      HW_TRY(assign_column(columns[i], *values[i], catalog, rows.back()));
   }
   for (const Column& key : target->columns_of(RecordPart::key)) {
     if (target->kind == SourceKind::stream || seen.contains(key.name)) continue;
     return invalid(fmt::format("The primary key column {} needs a value.", quote_identifier(key.name)),
                    statement.position);
   }
-  return inserted;
+  return rows;
 }
 
-SqlResult<InsertedRecord> encode_insert(const Statement& statement, const Catalog& catalog,
-                                        const RegistryPtr& registry) {
-  HW_ASSIGN(const InsertedRow inserted, evaluate_insert(statement, catalog));
-  HW_ASSIGN(RowInserter inserter, RowInserter::open(inserted.target, registry));
-  HW_ASSIGN(InsertedRecord record, inserter.encode(inserted.row));
-  record.timestamp = inserted.timestamp;
-  return record;
+SqlResult<std::vector<InsertedRecord>> encode_insert(const Statement& statement, const Catalog& catalog,
+                                                     const RegistryPtr& registry) {
+  HW_ASSIGN(const std::vector<InsertedRow> rows, evaluate_insert(statement, catalog));
+  HW_ASSIGN(RowInserter inserter, RowInserter::open(rows[0].target, registry));
+  std::vector<InsertedRecord> records;
+  for (const InsertedRow& inserted : rows) {
+    HW_ASSIGN(records.emplace_back(), inserter.encode(inserted.row));
+    records.back().timestamp = inserted.timestamp;
+  }
+  return records;
 }
 
 SqlResult<DeletedKeys> evaluate_delete(const Statement& statement, const Catalog& catalog) {

@@ -42,9 +42,9 @@ struct InsertedRow {
 };
 
 // Evaluates INSERT ... VALUES without the registry, which suffices to validate it.
-SqlResult<InsertedRow> evaluate_insert(const Statement& statement, const Catalog& catalog);
-SqlResult<InsertedRecord> encode_insert(const Statement& statement, const Catalog& catalog,
-                                        const RegistryPtr& registry);
+SqlResult<std::vector<InsertedRow>> evaluate_insert(const Statement& statement, const Catalog& catalog);
+SqlResult<std::vector<InsertedRecord>> encode_insert(const Statement& statement, const Catalog& catalog,
+                                                     const RegistryPtr& registry);
 
 inline constexpr std::size_t max_deleted_keys = 10'000;
 

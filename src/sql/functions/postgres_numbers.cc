@@ -192,6 +192,35 @@ constexpr ScalarFunction rounding_function(std::string_view signature) {
   return {signature, rounded_numeric<rounding>, Evaluation::strict, scale_by_places};
 }
 
+// The whole part of `count * (value - from) / (to - from)`.
+std::int64_t buckets_before(const Call& call, std::int64_t count) {
+  if (serde::is_float(call[0].type())) {
+    const double share =
+        static_cast<double>(count) * (call.number(0) - call.number(1)) / (call.number(2) - call.number(1));
+    return share < static_cast<double>(count) ? static_cast<std::int64_t>(share) : count - 1;
+  }
+  const serde::Decimal from = call[1].as_decimal();
+  const auto share = (serde::Decimal(count) * (call[0].as_decimal() - from))
+                         .divide(call[2].as_decimal() - from, 0, serde::Rounding::down);
+  return share.value_or(serde::Decimal()).to_int().value_or(0);
+}
+
+Value bucket_of_width(const Call& call) {
+  const auto is_less = [&](std::size_t first, std::size_t second) {
+    return serde::is_float(call[0].type()) ? call.number(first) < call.number(second)
+                                           : (call[first].as_decimal() - call[second].as_decimal()).sign() < 0;
+  };
+  const std::int64_t count = call.integer(3);
+  const bool rises = is_less(1, 2);
+  if (count <= 0 || count == INT32_MAX) return call.fail("The number of buckets is out of range");
+  if (std::isnan(call.number(0)) || !std::isfinite(call.number(1)) || !std::isfinite(call.number(2)) ||
+      (!rises && !is_less(2, 1)))
+    return call.fail("The bounds must be finite and differ, and the value cannot be NaN");
+  const auto precedes = [&](std::size_t bound) { return rises ? is_less(0, bound) : is_less(bound, 0); };
+  if (precedes(1)) return Value::int32(0);
+  return Value::int32(static_cast<std::int32_t>(1 + (precedes(2) ? buckets_before(call, count) : count)));
+}
+
 // An integer becomes a double precision, unless the function has only a form for numeric.
 constexpr auto numeric_override_table = std::to_array<ScalarFunction>({
     {"ABS(NUMBER) NUMBER", checked_absolute},
@@ -245,6 +274,7 @@ constexpr auto numeric_override_table = std::to_array<ScalarFunction>({
     rounding_function<serde::Rounding::down>("TRUNC(DECIMAL, [INTEGER]) DECIMAL"),
     rounding_function<serde::Rounding::down>("TRUNC(BIGINT, INTEGER) DECIMAL"),
     {"TRUNC(DOUBLE) DOUBLE", checked_function<::truncl>},
+    {"WIDTH_BUCKET(NUMBER, NUMBER, NUMBER, INTEGER) INTEGER", bucket_of_width},
 });
 
 }  // namespace

@@ -49,9 +49,11 @@ class TypeFinder {
       const Column* column = target->find(named.name);
       columns.push_back(column != nullptr ? *column : Column{"ROWTIME", TypeKind::bigint});
     }
-    for (std::size_t i = 0; i < std::min(columns.size(), statement.values.size()); ++i) {
-      expect(*statement.values[i], columns[i].type);
-      visit(*statement.values[i], {});
+    for (const std::vector<ExprPtr>& values : statement.rows) {
+      for (std::size_t i = 0; i < std::min(columns.size(), values.size()); ++i) {
+        expect(*values[i], columns[i].type);
+        visit(*values[i], {});
+      }
     }
   }
 

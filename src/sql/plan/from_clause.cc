@@ -451,9 +451,14 @@ SqlResult<void> FromClause::join_input(std::size_t index, const Exprs& moved) {
                                    : join_relations(result_, right, join, terms, context_));
     return subqueries_.filter(tested, "JOIN ON");
   }
-  if (join.kind != JoinKind::inner || join.within || join.right.as_of)
-    return unsupported("UNNEST is supported only with CROSS JOIN or an inner join.", join.right.position);
-  HW_ASSIGN(result_, unnest_relation(result_, join.right, context_));
+  const auto is_true = [](const ExprPtr& it) { return it->kind == ExprKind::boolean_literal && it->text == "true"; };
+  const bool keeps_all = join.kind == JoinKind::left && std::ranges::all_of(terms, is_true);
+  if ((join.kind != JoinKind::inner && !keeps_all) || join.within || join.right.as_of)
+    return unsupported(
+        "UNNEST or another function in FROM is supported only with CROSS JOIN, an inner join, or LEFT JOIN ... ON "
+        "true.",
+        join.right.position);
+  HW_ASSIGN(result_, unnest_relation(result_, join.right, context_, join.kind));
   HW_ASSIGN(result_, filter_relation(result_, terms, "WHERE", context_));
   return {};
 }

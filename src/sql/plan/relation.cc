@@ -139,6 +139,16 @@ RelationNode above(const RelationPtr& input, decltype(RelationNode::operation) o
 
 RelationPtr share(RelationNode node) { return std::make_shared<RelationNode>(std::move(node)); }
 
+std::string tree_text(const RelationNode& node, std::size_t depth) {
+  constexpr std::string_view names[] = {
+      "ONE_ROW", "SOURCE",  "FILTER", "PROJECT",     "FLAT_MAP", "REKEY",    "SORT",  "JOIN",      "AGGREGATE", "RANK",
+      "OVER",    "WINDOWS", "UNION",  "TIME_FILTER", "CLOCK",    "IDENTITY", "APPLY", "ITERATION", "RECURSION"};
+  static_assert(std::size(names) == std::variant_size_v<decltype(node.operation)>);
+  std::string out = fmt::format("{:{}}> [ {} ]\n", "", (2 * depth) + 1, names[node.operation.index()]);
+  for (const RelationPtr& input : node.inputs) out += tree_text(*input, depth + 1);
+  return out;
+}
+
 Scope RelationContext::scope(const Layout& row) const {
   Scope result = row.scope(catalog, properties);
   result.rules = rules.expressions;

@@ -246,6 +246,8 @@ SqlResult<RelationPtr> rank_relation(const RelationPtr& input, const ExprPtr& ca
 SqlResult<RelationPtr> join_relations(RelationPtr left, RelationPtr right, const Join& join, const Exprs& terms,
                                       const RelationContext& context);
 
+// For EXPLAIN.
+std::string tree_text(const RelationNode& node, std::size_t depth = 0);
 // The first call whose result may differ for the same row, or null.
 const Expr* varying_call(const Expr& expr, const RelationNode& input, const Catalog& catalog);
 SqlResult<void> check_sortable(const RowNumber& window, const RelationNode& input, const RelationContext& context);

@@ -315,8 +315,8 @@ SqlResult<RelationPtr> one_row_relation(Position at, const RelationContext& cont
   return project_relation(rows, {}, {}, of_table);
 }
 
-SqlResult<RelationPtr> unnest_relation(const RelationPtr& input, const Relation& unnest,
-                                       const RelationContext& context) {
+SqlResult<RelationPtr> unnest_relation(const RelationPtr& input, const Relation& unnest, const RelationContext& context,
+                                       JoinKind kind) {
   const Position at = unnest.unnest->position;
   Exprs arrays = unnest.unnested_arrays();
   HW_ASSIGN(const RelationPtr rows,
@@ -336,6 +336,10 @@ SqlResult<RelationPtr> unnest_relation(const RelationPtr& input, const Relation&
     names.push_back(make_column(unnest.alias, unnest.ordinality));
   }
   columns.insert(columns.end(), calls.begin(), calls.end());
+  // Shorter arrays are filled up with NULL.
+  if (kind == JoinKind::left)
+    calls.push_back(make_call(
+        "EXPLODE", {make_operator(ExprKind::make_array, {make_literal(ExprKind::integer_literal, "0")})}, at));
   HW_ASSIGN(const RelationPtr exploded, explode_relation(rows, without_repeats(calls), context));
   return project_relation(exploded, columns, names, context);
 }

@@ -6,6 +6,7 @@
 #include <set>
 
 #include "common/foundation/base/whole_number.h"
+#include "sql/plan/grouping_sets.h"
 #include "sql/plan/ksql_rules.h"
 #include "sql/plan/select_list.h"
 #include "sql/syntax/rows.h"
@@ -66,6 +67,9 @@ class SelectResolver {
   }
 
   SqlResult<BoundQuery> resolve() {
+    if (has_grouping_sets(query_, context_.catalog)) {
+      HW_ASSIGN(sets_, take_grouping_sets(query_.group_by, context_.catalog));
+    }
     HW_TRY(from_.add_inputs());
     HW_TRY(check_query_clauses());
     HW_TRY(from_.join());
@@ -179,11 +183,7 @@ class SelectResolver {
                                                     std::ranges::any_of(query_.group_by, is_named));
       if (!is_constant) key = named;
     }
-    for (const ExprPtr& key : query_.group_by)
-      if (key->kind == ExprKind::call && (key->text == "ROLLUP" || key->text == "CUBE") &&
-          !context_.catalog.functions.contains(key->text))
-        return unsupported(key->text + " is not supported. Combine one GROUP BY for each set with UNION ALL.",
-                           key->position);
+    if (!sets_.empty()) return resolve_keys_of_sets();
     if (context_.rules.expressions.is_postgres) {
       std::set<std::string> seen;
       std::erase_if(query_.group_by, [&](const ExprPtr& key) {
@@ -191,6 +191,30 @@ class SelectResolver {
       });
     }
     return resolve_keys(names_, "GROUP BY", query_.group_by);
+  }
+
+  // One by one, since a key may be repeated.
+  SqlResult<void> resolve_keys_of_sets() {
+    if (query_.window || query_.emit == Emit::final || !correlated_.empty() ||
+        !find_all(query_.group_by, is_group_window).empty())
+      return unsupported(
+          "ROLLUP, CUBE and GROUPING SETS are not supported with windows, or in a subquery that reads the outer row.",
+          query_.from.position);
+    for (ExprPtr& key : query_.group_by) {
+      Exprs one{key};
+      HW_TRY(resolve_keys(names_, "GROUP BY", one));
+      key = one[0];
+    }
+    return {};
+  }
+
+  SqlResult<void> group_by_sets(const std::vector<ExprPtr*>& uses) {
+    HW_ASSIGN(result_, grouping_sets_relation(result_, query_.group_by, sets_, aggregates_, context_));
+    for (ExprPtr* use : uses) {
+      HW_ASSIGN(*use, without_grouping_calls(*use, query_.group_by, sets_, context_.catalog));
+      if (*use) HW_TRY(check_grouped(*use));
+    }
+    return subqueries_.filter(and_terms(query_.having), "HAVING");
   }
 
   SqlResult<void> check_grouped(const ExprPtr& expr) const {
@@ -292,7 +316,7 @@ class SelectResolver {
     Exprs results = selected();
     if (query_.having) results.push_back(query_.having);
     aggregates_ = calls_in(results, FunctionKind::aggregate);
-    if (query_.group_by.empty() && (aggregates_.empty() || context_.rules.keeps_record_keys)) {
+    if (query_.group_by.empty() && sets_.empty() && (aggregates_.empty() || context_.rules.keeps_record_keys)) {
       if (query_.having) return invalid("HAVING needs a GROUP BY clause.", query_.having->position);
       if (query_.window) return invalid("WINDOW needs a GROUP BY clause or an aggregate.", query_.window->position);
     }
@@ -303,6 +327,7 @@ class SelectResolver {
         return invalid("An aggregate in a subquery cannot refer only to columns of the outer query.", call->position);
     }
     if (context_.rules.keeps_record_keys) HW_TRY(check_ksql_groups(query_, results, *result_, context_));
+    if (!sets_.empty()) return group_by_sets(uses);
     if (query_.group_by.empty() && aggregates_.empty()) return {};
     for (const ExprPtr& column : columns_in(query_.group_by)) {
       if (query_.window && is_window_bound(column->text))
@@ -493,6 +518,7 @@ class SelectResolver {
   std::vector<SortItem> order_;
   Exprs distinct_keys_;
   Exprs aggregates_;
+  GroupingSets sets_;  // none for a plain GROUP BY
   Exprs correlated_;
   RelationPtr result_;
   SubqueryPlanner subqueries_{result_, names_, context_};

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "sql/plan/event_time.h"
+#include "sql/plan/grouping_sets.h"
 #include "sql/plan/standard_relations.h"
 #include "sql/types/collation.h"
 #include "sql/types/interval_value.h"
@@ -107,6 +108,7 @@ std::string_view standard_clause(const Query& query, const Catalog& catalog, Que
   const bool is_persistent = use == QueryUse::persistent;
   if (!query.has_from()) return "it has no FROM";
   if (query.is_distinct) return "it has DISTINCT";
+  if (has_grouping_sets(query, catalog)) return "it has grouping sets";
   if (is_standard(query.from) || std::ranges::any_of(query.joins, is_standard, &Join::right))
     return "it has TUMBLE, HOP, UNNEST or FOR SYSTEM_TIME";
   if (is_persistent && !query.order_by.empty()) return "it has ORDER BY";

@@ -51,9 +51,9 @@ SqlResult<Membership> test_membership(const RelationPtr& input, const ExprPtr& v
                                       const std::string& alias, MembershipUse use, const RelationContext& context);
 // What a SELECT without FROM reads. It has no columns.
 SqlResult<RelationPtr> one_row_relation(Position at, const RelationContext& context);
-// Appends the columns of UNNEST, whose arrays are resolved.
-SqlResult<RelationPtr> unnest_relation(const RelationPtr& input, const Relation& unnest,
-                                       const RelationContext& context);
+// Appends the columns of UNNEST, whose arrays are resolved. A left join keeps a row without elements.
+SqlResult<RelationPtr> unnest_relation(const RelationPtr& input, const Relation& unnest, const RelationContext& context,
+                                       JoinKind kind = JoinKind::inner);
 SqlResult<RelationPtr> identity_relation(const RelationPtr& input, const Exprs& columns, const ExprPtr& key,
                                          const RelationContext& context);
 

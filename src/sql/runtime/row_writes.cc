@@ -123,9 +123,12 @@ SqlResult<kafka::Offsets> write_change(Clients& clients, const TopicWrite& chang
   producer->send_all(records, kafka::BadRecord::fails_all,
                      [done](kafka::Deliveries deliveries) { done->set_value(std::move(deliveries)); });
   const kafka::Deliveries deliveries = future.get();
-  if (!deliveries) return cluster_error("Cannot delete the rows", deliveries.error());
+  if (!deliveries)
+    return cluster_error(records[0].value ? "Cannot insert the rows" : "Cannot delete the rows", deliveries.error());
   for (const auto& delivered : *deliveries) {
-    if (!delivered) return cluster_error("Cannot delete all of the rows", delivered.error());
+    if (!delivered)
+      return cluster_error(records[0].value ? "Cannot insert all of the rows" : "Cannot delete all of the rows",
+                           delivered.error());
     note_delivery(ends, change.topic, *delivered);
   }
   return ends;

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "sql/plan/relation.h"
 #include "sql/runtime/processing_guarantee.h"
 #include "sql/server/conditions.h"
 #include "sql/server/query_problems.h"
@@ -180,6 +181,31 @@ SqlResult<Json> query_description(const Session& session, const PersistentQuery&
   return json;
 }
 
+// For a query that cannot run continuously.
+SqlResult<Json> explain_pull_query(Session& session, const Statement& statement) {
+  HW_ASSIGN(const BoundQuery bound,
+            bind_query(*statement.inner->query, session.engine().catalog(), session.properties(), QueryUse::pull));
+  const auto plan = std::make_shared<Plan>(Plan{.analysis = bound.analysis});
+  PersistentQuery query;
+  query.plan = plan;
+  HW_TRY(session.rights().to_describe(query));
+  Scope scope = bound.input->row.scope(session.engine().catalog(), session.properties());
+  scope.rules = bound.rules.expressions;
+  for (const ResultColumn& column : bound.analysis.columns) {
+    HW_ASSIGN(const BoundExpr value, bind_expression(*column.expr, scope));
+    plan->columns.push_back({column.name, value.type()});
+  }
+  Json json = Json::object({{"id", ""},
+                            {"statementText", statement.inner->text},
+                            {"fields", fields_json(plan->columns)},
+                            {"rules", bound.rules.text()},
+                            {"executionPlan", tree_text(*bound.input)},
+                            {"queryType", "PULL"}});
+  Json& sources = json.add("sources", Json::array());
+  for (const auto& [alias, source] : bound.analysis.sources) sources.push(source->name);
+  return list_entity("queryDescription", statement, "queryDescription", std::move(json));
+}
+
 // How far the query's group has come on all servers. Parts that the user may not see are left out.
 Json offset_summary(const Session& session, const PersistentQuery& query) {
   const std::string group = application_id(session.backend.settings, query);
@@ -318,8 +344,11 @@ SqlResult<Json> explain(Session& session, const Statement& statement) {
     query = push->query;
   } else if (statement.inner && statement.inner->kind == StatementKind::select) {
     query.statement = statement.inner->text;
-    HW_ASSIGN(query.plan,
-              plan_push_query(*statement.inner->query, session.engine(), session.properties(), *session.clients));
+    const Query& select = *statement.inner->query;
+    SqlResult<PlanPtr> plan = plan_push_query(select, session.engine(), session.properties(), *session.clients);
+    if (!plan && select.emit == Emit::none && plan.error().kind != ErrorKind::denied)
+      return explain_pull_query(session, statement);
+    HW_ASSIGN(query.plan, std::move(plan));
   } else {
     HW_ASSIGN(query, session.engine().explain(statement, session.properties(), environment));
   }

@@ -125,7 +125,7 @@ bool has_listing(StatementKind kind) {
 }
 
 std::string command_tag(const Statement& statement, const Catalog& catalog) {
-  if (statement.kind == StatementKind::insert_values) return "INSERT 0 1";
+  if (statement.kind == StatementKind::insert_values) return fmt::format("INSERT 0 {}", statement.rows.size());
   if (statement.kind == StatementKind::insert_select) return "INSERT 0 0";
   if (statement.kind == StatementKind::delete_rows)
     return fmt::format("DELETE {}", evaluate_delete(statement, catalog).value_or(DeletedKeys()).keys.size());
@@ -249,7 +249,7 @@ class PostgresCall {
   PgResult<Json> change_rows(const Statement& statement) {
     const bool is_last = call_.place == pg::Call::Place::end_of_batch;
     // One record needs no transaction.
-    if (is_last && statement.kind == StatementKind::insert_values && session_.changes->pending_topics().empty()) {
+    if (is_last && statement.rows.size() == 1 && session_.changes->pending_topics().empty()) {
       session_.transaction.reset();
       return checked(run_statement(session_, statement));
     }

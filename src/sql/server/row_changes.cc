@@ -58,11 +58,13 @@ SqlResult<void> write_pending(Session& session, const OwnChanges::Pending& pendi
 
 SqlResult<Json> insert_values(Session& session, const Statement& statement) {
   HW_ASSIGN(const SourcePtr target, change_target(session, statement));
-  HW_ASSIGN(InsertedRecord record, encode_insert(statement, session.engine().catalog(), session.registry));
-  const std::optional<std::int32_t> partition =
-      session.backend.own_clients->placer_for(*target).partition_of(record.key);
-  TopicWrite change{record.topic, {}};
-  change.records.push_back({std::move(record.key), std::move(record.value), partition, record.timestamp});
+  HW_ASSIGN(auto records, encode_insert(statement, session.engine().catalog(), session.registry));
+  auto&& placer = session.backend.own_clients->placer_for(*target);
+  TopicWrite change{target->topic, {}};
+  for (InsertedRecord& record : records) {
+    const std::optional<std::int32_t> partition = placer.partition_of(record.key);
+    change.records.push_back({std::move(record.key), std::move(record.value), partition, record.timestamp});
+  }
   return write_or_defer(session, statement, std::move(change));
 }
 

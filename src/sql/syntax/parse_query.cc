@@ -134,14 +134,40 @@ WindowClause read_window(TokenCursor& in) {
 }
 
 // Tells `(a, b)` from `(a + b) * c`.
-bool at_parenthesized_list(const TokenCursor& in) {
-  if (!in.peek().is("(") || at_query(in)) return false;
+bool at_parenthesized_list(const TokenCursor& in, std::size_t start = 0) {
+  if (!in.peek(start).is("(") || (start == 0 && at_query(in))) return false;
   int depth = 1;
-  for (std::size_t ahead = 1; depth > 0 && in.peek(ahead).kind != TokenKind::end; ++ahead) {
+  for (std::size_t ahead = start + 1; depth > 0 && in.peek(ahead).kind != TokenKind::end; ++ahead) {
     const Token& token = in.peek(ahead);
     if (token.is("(") || token.is("[")) ++depth;
     if (token.is(")") || token.is("]")) --depth;
     if (token.is(",") && depth == 1) return true;
+  }
+  return false;
+}
+
+// Tells `(a, b)` and `()` from `(a, b) < (1, 2)`.
+bool at_grouping_list(const TokenCursor& in) {
+  if (in.peek().is("(") && in.peek(1).is(")")) return true;
+  if (!at_parenthesized_list(in)) return false;
+  std::size_t end = 1;
+  for (int depth = 1; depth > 0 && in.peek(end).kind != TokenKind::end; ++end)
+    depth += int{in.peek(end).is("(")} - int{in.peek(end).is(")")};
+  constexpr std::string_view tests[] = {
+      "=", "<>", "!=", "<", "<=", ">", ">=", "IN", "NOT", "IS", "BETWEEN", "OVERLAPS", "::"};
+  return std::ranges::none_of(tests, [&](std::string_view test) { return in.peek(end).is(test); });
+}
+
+// Without a list among their arguments, ROLLUP and CUBE are read as any call, since a defined function may have their
+// names.
+bool at_rollup_of_lists(const TokenCursor& in) {
+  if (!(in.peek().is("ROLLUP") || in.peek().is("CUBE")) || !in.peek(1).is("(")) return false;
+  int depth = 1;
+  for (std::size_t ahead = 2; depth > 0 && in.peek(ahead).kind != TokenKind::end; ++ahead) {
+    const bool begins_item = depth == 1 && (ahead == 2 || in.peek(ahead - 1).is(","));
+    if (begins_item && at_parenthesized_list(in, ahead)) return true;
+    if (in.peek(ahead).is("(")) ++depth;
+    if (in.peek(ahead).is(")")) --depth;
   }
   return false;
 }
@@ -696,10 +722,39 @@ class QueryParser {
     return expressions;
   }
 
+  std::vector<ExprPtr> read_groups() {
+    std::vector<ExprPtr> groups;
+    do {
+      const ExprPtr item = grouping_item(0);
+      const bool is_list = item->kind == ExprKind::call && item->text == grouping_list_call && !item->args.empty();
+      std::ranges::copy(is_list ? item->args : std::vector{item}, std::back_inserter(groups));
+    } while (in_.accept(","));
+    return groups;
+  }
+
+  ExprPtr grouping_item(std::size_t depth) {
+    constexpr std::size_t max_depth = 4;
+    const Position at = in_.position();
+    std::string name = grouping_list_call;
+    if (depth == max_depth) return expression();
+    if (in_.peek(1).is("SETS") && in_.accept("GROUPING", "SETS")) {
+      name = grouping_sets_call;
+    } else if (at_rollup_of_lists(in_)) {
+      name = upper_case(in_.take().text);
+    } else if (!at_grouping_list(in_)) {
+      return expression();
+    }
+    in_.expect("(");
+    std::vector<ExprPtr> items;
+    for (bool more = !in_.peek().is(")"); more; more = in_.accept(",")) items.push_back(grouping_item(depth + 1));
+    in_.expect(")");
+    return make_call(std::move(name), std::move(items), at);
+  }
+
   void read_clauses(Query& query, Windows& windows) {
     if (!in_.peek(2).is("AS") && in_.accept("WINDOW")) query.window = read_window(in_);
     if (in_.accept("WHERE")) query.where = as_condition(expression());
-    if (in_.accept("GROUP", "BY")) query.group_by = read_key_expressions();
+    if (in_.accept("GROUP", "BY")) query.group_by = read_groups();
     if (in_.accept("PARTITION", "BY")) query.partition_by = read_key_expressions();
     if (in_.accept("HAVING")) query.having = as_condition(expression());
     for (bool more = in_.peek(2).is("AS") && in_.accept("WINDOW"); more; more = in_.accept(",")) {

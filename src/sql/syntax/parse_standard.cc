@@ -187,10 +187,15 @@ bool at_interval_field(const TokenCursor& in) {
 
 ExprPtr read_interval(TokenCursor& in) {
   const Position at = in.take().position;
-  std::string text = in.peek().kind == TokenKind::string ? in.string() : std::string(in.take().text);
+  const bool is_quoted = in.peek().kind == TokenKind::string;
+  std::string text = is_quoted ? in.string() : std::string(in.take().text);
   TypeName type{.name = "INTERVAL"};
   const bool has_field = at_interval_field(in);
-  if (text.find_first_not_of(" +-.0123456789") == std::string::npos) {
+  const bool is_number = text.find_first_not_of(" +-.0123456789") == std::string::npos;
+  // A name may be a misspelled unit.
+  if (is_number && is_quoted && !in.at_identifier() && find_interval_unit(in.peek().text) == nullptr) {
+    text += " seconds";
+  } else if (is_number) {
     if (find_interval_unit(in.peek().text) == nullptr) in.unexpected("a unit of time, such as MINUTE");
     const std::string unit(in.take().text);
     std::int64_t digits = -1;

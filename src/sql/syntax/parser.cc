@@ -226,11 +226,17 @@ class StatementParser {
       in_.expect(")");
     }
     in_.expect("VALUES");
-    in_.expect("(");
     do {
-      out_.values.push_back(read_expression(in_));
-    } while (in_.accept(","));
-    in_.expect(")");
+      constexpr std::size_t max_rows = 10'000;
+      if (out_.rows.size() == max_rows)
+        in_.unsupported("An INSERT may have at most " + std::to_string(max_rows) + " rows.", in_.position());
+      std::vector<ExprPtr>& row = out_.rows.emplace_back();
+      in_.expect("(");
+      do {
+        row.push_back(read_expression(in_));
+      } while (in_.accept(","));
+      in_.expect(")");
+    } while (!in_.error() && in_.accept(","));
     return Kind::insert_values;
   }
 

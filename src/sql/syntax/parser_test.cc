@@ -174,7 +174,7 @@ TEST_CASE("an error explains the syntax of other dialects") {
   CHECK(outcome("CREATE STREAM s (a CHAR(3));").contains("Use VARCHAR"));
   CHECK(outcome("CREATE TABLE t (a INT) WITH (kafka_topic 'a');").contains("expected '='"));
   CHECK(outcome("UPDATE t SET a = 1;").contains("Records cannot be changed"));
-  CHECK(outcome("INSERT INTO s VALUES (1), (2);").ends_with("one INSERT per row."));
+  CHECK(parse_statement({"INSERT INTO s VALUES (1), (2);"}).value().rows.size() == 2);
   CHECK(outcome("SELECT \u2018a\u2019 FROM s;").contains("typographic quotes"));
 }
 

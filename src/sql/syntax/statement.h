@@ -115,6 +115,10 @@ ExprPtr make_over(const OverCall& parts);
 OverCall split_over(const Expr& expr);
 inline bool is_over(const Expr& expr) { return expr.kind == ExprKind::row_number || expr.kind == ExprKind::over_call; }
 
+// In GROUP BY, GROUPING SETS (...) and a list in parentheses are calls of these. ROLLUP and CUBE are calls too.
+inline constexpr char grouping_sets_call[] = "GROUPING SETS";
+inline constexpr char grouping_list_call[] = "GROUPING LIST";
+
 // A SELECT statement with Emit::none is a pull query.
 struct Query {
   std::vector<Relation> with;
@@ -178,7 +182,7 @@ enum class StatementKind : std::uint8_t {
   create_source,       // source_kind, name, columns, properties, or_replace, conditional, read_only
   create_as_select,    // source_kind, name, properties, query, or_replace, conditional
   insert_select,       // name, properties, query
-  insert_values,       // name, columns (names only), values
+  insert_values,       // name, columns (names only), rows
   delete_rows,         // name, body: the condition
   drop_source,         // source_kind, name, conditional, delete_topic
   alter_source,        // source_kind, name, columns
@@ -226,7 +230,7 @@ struct Statement {
   SourceKind source_kind = SourceKind::stream;
   std::vector<ColumnDefinition> columns;
   std::vector<WithProperty> properties;
-  std::vector<ExprPtr> values;
+  std::vector<std::vector<ExprPtr>> rows;
   ExprPtr body;
   std::shared_ptr<const Query> query;
   std::shared_ptr<const Statement> inner;

@@ -79,7 +79,6 @@ constexpr Construct constructs[] = {
     // Changes of rows.
     {"RETURNING", bare_text},
     {"ON CONFLICT", "ON CONFLICT is not supported. An INSERT into a table replaces the row with the same key."},
-    {") @ , (", "An INSERT of several rows is not supported. Write one INSERT per row.", "INSERT"},
     {"DEFAULT|OVERRIDING VALUES|SYSTEM|USER", bare_text, "INSERT"},
     {") @ SELECT|WITH|TABLE|(", "INSERT ... SELECT with a list of columns is not supported.", "INSERT"},
     {"^ INSERT INTO name AS", "An alias in INSERT is not supported."},
@@ -91,10 +90,7 @@ constexpr Construct constructs[] = {
     {"(|) @ INSERT|UPDATE|DELETE|MERGE", "WITH around INSERT, UPDATE, DELETE or MERGE is not supported."},
 
     // Queries.
-    {"GROUPING SETS", "GROUPING SETS are not supported. Combine one GROUP BY for each set with UNION ALL."},
-    {"... ROLLUP|CUBE (", "{} is not supported. Combine one GROUP BY for each set with UNION ALL."},
     {"GROUP BY DISTINCT|ALL", bare_text},
-    {"BY|, ( @ )", "GROUP BY () is not supported. Leave it out."},
     {"... NATURAL JOIN|INNER|LEFT|RIGHT|FULL", "NATURAL JOIN is not supported. Write JOIN ... USING (columns)."},
     {"@ JOIN|INNER|LEFT|RIGHT|FULL JOIN|OUTER|name|(",
      "Nested joins are not supported: each JOIN needs its ON before the next one."},

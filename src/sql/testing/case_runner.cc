@@ -103,8 +103,9 @@ class CaseRunner {
   SqlResult<void> execute(const Statement& statement) {
     if (is_command(statement.kind)) return execute_command(statement);
     if (statement.kind == StatementKind::insert_values) {
-      HW_ASSIGN(const InsertedRecord record, encode_insert(statement, engine_.catalog(), cluster_.registry()));
-      write(record.topic, {record.key, record.value, record.timestamp.value_or(0)});
+      HW_ASSIGN(const auto records, encode_insert(statement, engine_.catalog(), cluster_.registry()));
+      for (const InsertedRecord& record : records)
+        write(record.topic, {record.key, record.value, record.timestamp.value_or(0)});
     } else if (statement.kind == StatementKind::delete_rows) {
       HW_ASSIGN(const DeletedKeys deleted, evaluate_delete(statement, engine_.catalog()));
       HW_ASSIGN(const std::vector<InsertedRecord> tombstones, encode_delete(deleted, cluster_.registry()));

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <string>
+#include <utility>
 
 #include "common/foundation/base/text.h"
 #include "serde/datetime/calendar.h"
@@ -41,9 +42,23 @@ std::optional<TimeZone> posix_zone(std::string_view name) {
   return find_named_zone((offset.starts_with('+') || offset.starts_with('-') ? "UTC" : "UTC+") + std::string(offset));
 }
 
+// The most common of PostgreSQL's default abbreviations. Empty for any other name.
+std::string_view offset_of_abbreviation(std::string_view name) {
+  constexpr std::pair<std::string_view, std::string_view> offsets[] = {
+      {"HST", "-10"}, {"AKST", "-9"},  {"AKDT", "-8"},  {"PST", "-8"},   {"PDT", "-7"},  {"MST", "-7"},
+      {"MDT", "-6"},  {"CST", "-6"},   {"CDT", "-5"},   {"EST", "-5"},   {"EDT", "-4"},  {"WET", "+0"},
+      {"BST", "+1"},  {"CET", "+1"},   {"CEST", "+2"},  {"EET", "+2"},   {"EEST", "+3"}, {"JST", "+9"},
+      {"KST", "+9"},  {"AEST", "+10"}, {"AEDT", "+11"}, {"NZST", "+12"}, {"NZDT", "+13"}};
+  const std::string upper = upper_case(name);
+  for (const auto& [abbreviation, offset] : offsets)
+    if (abbreviation == upper) return offset;
+  return {};
+}
+
 }  // namespace
 
 std::optional<TimeZone> find_named_zone(std::string_view name) {
+  if (const std::string_view fixed = offset_of_abbreviation(name); !fixed.empty()) return zone_with_id(fixed);
   const std::string upper = upper_case(name);
   if (upper == "UTC" || upper == "GMT" || upper == "Z" || upper == "ETC/UTC") return TimeZone();
   std::string offset = upper.substr(upper.starts_with("UTC") || upper.starts_with("GMT") ? 3 : 0);
@@ -56,6 +71,7 @@ std::optional<TimeZone> find_named_zone(std::string_view name) {
 std::optional<TimeZone> find_session_zone(std::string_view name) {
   if (name == "0") return TimeZone();
   if (is_zone_offset(name) && !name.contains(':')) return zone_with_id(name);
+  if (!offset_of_abbreviation(name).empty()) return region_named(name);
   if (std::optional<TimeZone> zone = find_named_zone(name)) return zone;
   if (std::optional<TimeZone> zone =
           name.find_first_of("+-") == std::string_view::npos ? region_named(name) : std::nullopt)

@@ -14,7 +14,7 @@ using datetime::TimeZone;
 
 // For the setting TimeZone. As in POSIX, "+02:00" and "GMT+2" are west of Greenwich, whereas the number "+2" is east.
 std::optional<TimeZone> find_session_zone(std::string_view name);
-// For AT TIME ZONE. There, a name such as CET is a fixed offset and no region, so it is not found.
+// For AT TIME ZONE. There, a name such as CET is a fixed offset and no region.
 std::optional<TimeZone> find_named_zone(std::string_view name);
 
 // A local time that is repeated is the later instant. One that is skipped has the offset before the transition.
