@@ -13,7 +13,7 @@ TABLES = {"users": "id INT PRIMARY KEY, name VARCHAR(20), team CHARACTER VARYING
           "posts": "id INT PRIMARY KEY, author INT, score NUMERIC(9, 2), weight DOUBLE PRECISION"}
 ROWS = [*(f"INSERT INTO users VALUES ({it})" for it in ("1, 'ann', 'a', ARRAY[1, 2]", "2, 'bob', 'a', ARRAY[3]", "3, 'cy', NULL, NULL", "4, 'di', 'b', NULL")),
         *(f"INSERT INTO posts VALUES ({n}, {['NULL', 1, 2, 1][n % 4]}, {n * 7 % 5}.25, {n % 3})" for n in range(1, 12))]
-CHANGES = ["DELETE FROM posts WHERE id IN (2, 7)", "INSERT INTO posts VALUES (20, 4, 9.5, 1)", "INSERT INTO posts VALUES (21, 1, 0.1, 2)",
+CHANGES = ["DELETE FROM posts WHERE id IN (2, 7)", "INSERT INTO posts VALUES (20, 4, 9.5, 1), (21, 1, 0.1, 2)",
            "DELETE FROM users WHERE id = 2"]
 # Equal values of different texts.
 SPELLED = ["WITH s AS (SELECT id, concat(id % 3, CASE WHEN id % 2 = 0 THEN '.0' END)::jsonb AS x FROM p) ",
@@ -64,8 +64,20 @@ VIEWS = [
     "SELECT id AS a, (id % 3, team) IN (SELECT author, 'a' FROM p WHERE id < 6) AS b FROM u WHERE (id, 1.25) NOT IN (SELECT author, score FROM p)",
     "SELECT count(DISTINCT (author, score * weight)) AS a, count(u.*) AS b FROM p LEFT JOIN u ON u.id = author "
     "WHERE (p.id % 3, weight) IN (SELECT id, id * 1 FROM u) OR (author, p.id) IN ((2, 6), (NULL, 4))",
-    *(rows + query for rows in SPELLED for query in EQUATING)]
+    *(rows + query for rows in SPELLED for query in EQUATING),
+    "SELECT grouping(author, weight) * 100 + coalesce(author, 0) AS a, weight AS b, sum(score) AS total FROM p GROUP BY ROLLUP (author, weight)",
+    "SELECT u.id AS a, n AS b, place FROM u LEFT JOIN LATERAL unnest(tags) WITH ORDINALITY t (n, place) ON true"]
 PULLS = [
+    *(f"SELECT author, score, weight > 0 AS heavy, count(*), grouping(score, author) FROM p WHERE id {rows} GROUP BY {groups} ORDER BY 1, 2, 3, 4, 5"
+      for rows in ("> 0", "< 0") for groups in ("CUBE (author, score, heavy)", "ROLLUP ((author, score), 3)", "author, ROLLUP (score), CUBE (weight > 0)",
+                                                "GROUPING SETS ((author, score), (), heavy, (), ROLLUP (p.author))")),
+    "SELECT count(*), (SELECT 1 FROM u WHERE false GROUP BY ()) FROM p GROUP BY ()",
+    "SELECT team, max(name) FROM u GROUP BY ROLLUP (team) HAVING count(*) > 1 ORDER BY grouping(team), team",
+    "SELECT id, e FROM u LEFT JOIN LATERAL jsonb_array_elements(to_jsonb(tags)) e ON true ORDER BY 1, 2",
+    "SELECT width_bucket(score, 0.25, 4.25, 3), width_bucket(weight, 2, 0, 4), width_bucket(id, 2, 9, 7), width_bucket(author, 9, 1.5, 2) FROM p ORDER BY id",
+    "SELECT coalesce(sum(id * interval '1 hour'), interval '0'), interval '90' FROM u WHERE id < 0",
+    "SELECT z, timestamptz '2024-07-01 12:00+00' AT TIME ZONE z FROM unnest('{HST,AKST,AKDT,PST,PDT,MST,MDT,CST,CDT,est,EDT,WET,BST,CET,CEST,EET,EEST,JST,KST,"
+    "AEST,AEDT,NZST,NZDT}'::text[]) z",
     "SELECT u.id, x.* FROM u LEFT JOIN LATERAL (SELECT count(*), sum(score) FROM (SELECT * FROM p WHERE author = u.id ORDER BY id LIMIT 2) p) x ON true ORDER BY 1",
     "SELECT u.id, x.id FROM u LEFT JOIN LATERAL (SELECT id FROM p WHERE id > u.id * 3 ORDER BY id LIMIT 2 OFFSET 1) x ON x.id % 2 = 0 ORDER BY 1, 2",
     "SELECT u.id, x.* FROM u, LATERAL (SELECT p.id, y.n FROM (SELECT * FROM p WHERE author = u.id) p LEFT JOIN LATERAL "
@@ -109,10 +121,8 @@ PULLS = [
     "VALUES (1, 'a'), (2, 'b')"]
 # By the words that the error must have.
 REFUSED = {
-    "GROUPING SETS": ["SELECT team FROM u GROUP BY GROUPING SETS ((team), ())"],
-    "ROLLUP": ["SELECT team FROM u GROUP BY ROLLUP (team)"],
-    "CUBE": ["SELECT team FROM u GROUP BY CUBE (team, name)"],
-    "GROUP BY": ["SELECT 1 FROM u GROUP BY ()", "SELECT team FROM u GROUP BY DISTINCT team"],
+    "GROUPING SETS": ["SELECT (SELECT count(*) FROM p WHERE author = u.id GROUP BY ROLLUP (score) LIMIT 1) FROM u"],
+    "GROUP BY": ["SELECT team FROM u GROUP BY DISTINCT team"],
     "NATURAL JOIN": ["SELECT * FROM u NATURAL JOIN p", "SELECT * FROM u a NATURAL LEFT JOIN p b WHERE true"],
     "TABLESAMPLE": ["SELECT * FROM u TABLESAMPLE SYSTEM (10)", "SELECT * FROM u a TABLESAMPLE BERNOULLI (10)"],
     "FOR UPDATE": ["SELECT * FROM users FOR UPDATE", "SELECT * FROM users WHERE id = 1 LIMIT 1 FOR NO KEY UPDATE SKIP LOCKED"],
@@ -168,7 +178,6 @@ REFUSED = {
     "UPDATE": ["UPDATE users SET name = 'a'", "WITH x AS (UPDATE users SET name = 'a' RETURNING id) SELECT * FROM x"],
     "ON CONFLICT": ["INSERT INTO users (id) VALUES (1) ON CONFLICT DO NOTHING"],
     "RETURNING": ["INSERT INTO users (id) VALUES (9) RETURNING id", "DELETE FROM users WHERE id = 1 RETURNING *"],
-    "several rows": ["INSERT INTO users (id) VALUES (8), (9)"],
     "without WHERE": ["DELETE FROM users"],
     "NOT NULL": ["CREATE TABLE t (a INT NOT NULL)"],
     "DEFAULT": ["CREATE TABLE t (a INT DEFAULT 1)"],
@@ -250,6 +259,14 @@ class Constructs(PostgresTest):
         self.await_equal(queries)
         self.change(CHANGES)
         self.await_equal(queries)
+
+    def test_an_insert_of_several_rows_writes_all_or_none(self):
+        self.assertIn("Expected 1 values, but got 2", self.psql("INSERT INTO users (id) VALUES (7), (8, 9)"))
+        self.assertEqual(self.psql("INSERT INTO users (id) VALUES (8), (9)").strip(), "INSERT 0 2")
+        wire = Wire(self, self.port)
+        self.assertEqual(wire.run("INSERT INTO users (id, name) VALUES ($1, $2), ($3, $4)", "10", "x", "11", "y"), [])
+        self.await_equal({"SELECT id FROM u WHERE id > 4 ORDER BY 1": "SELECT generate_series(8, 11)"})
+        self.assertIn("ONE_ROW", self.ours("EXPLAIN SELECT 1"))
 
     def test_a_stream_can_be_counted(self):
         self.ours("CREATE STREAM seen (n INT) WITH (kafka_topic='seen', value_format='JSON', partitions=2)")
