@@ -71,6 +71,7 @@ PULLS = [
     *(f"SELECT author, score, weight > 0 AS heavy, count(*), grouping(score, author) FROM p WHERE id {rows} GROUP BY {groups} ORDER BY 1, 2, 3, 4, 5"
       for rows in ("> 0", "< 0") for groups in ("CUBE (author, score, heavy)", "ROLLUP ((author, score), 3)", "author, ROLLUP (score), CUBE (weight > 0)",
                                                 "GROUPING SETS ((author, score), (), heavy, (), ROLLUP (p.author))")),
+    "SELECT id, (SELECT count(*) FROM p WHERE author = u.id GROUP BY ROLLUP (score) ORDER BY 1 DESC LIMIT 1) FROM u ORDER BY id",
     "SELECT count(*), (SELECT 1 FROM u WHERE false GROUP BY ()) FROM p GROUP BY ()",
     "SELECT team, max(name) FROM u GROUP BY ROLLUP (team) HAVING count(*) > 1 ORDER BY grouping(team), team",
     "SELECT id, e FROM u LEFT JOIN LATERAL jsonb_array_elements(to_jsonb(tags)) e ON true ORDER BY 1, 2",
@@ -121,7 +122,7 @@ PULLS = [
     "VALUES (1, 'a'), (2, 'b')"]
 # By the words that the error must have.
 REFUSED = {
-    "GROUPING SETS": ["SELECT (SELECT count(*) FROM p WHERE author = u.id GROUP BY ROLLUP (score) LIMIT 1) FROM u"],
+    "GROUPING SETS": ["CREATE MATERIALIZED VIEW v AS SELECT id FROM u WHERE 2 IN (SELECT count(*) FROM p WHERE author = u.id GROUP BY ROLLUP (score))"],
     "GROUP BY": ["SELECT team FROM u GROUP BY DISTINCT team"],
     "NATURAL JOIN": ["SELECT * FROM u NATURAL JOIN p", "SELECT * FROM u a NATURAL LEFT JOIN p b WHERE true"],
     "TABLESAMPLE": ["SELECT * FROM u TABLESAMPLE SYSTEM (10)", "SELECT * FROM u a TABLESAMPLE BERNOULLI (10)"],
