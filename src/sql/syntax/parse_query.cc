@@ -172,6 +172,13 @@ bool at_rollup_of_lists(const TokenCursor& in) {
   return false;
 }
 
+// Outside a grouping set, the parentheses of a list mean nothing.
+void add_groups(const ExprPtr& item, std::vector<ExprPtr>& groups) {
+  const bool is_list = item->kind == ExprKind::call && item->text == grouping_list_call && !item->args.empty();
+  if (!is_list) return groups.push_back(item);
+  for (const ExprPtr& each : item->args) add_groups(each, groups);
+}
+
 Emit read_emit(TokenCursor& in) {
   if (!in.accept("EMIT")) return Emit::none;
   if (in.accept("CHANGES")) return Emit::changes;
@@ -725,9 +732,7 @@ class QueryParser {
   std::vector<ExprPtr> read_groups() {
     std::vector<ExprPtr> groups;
     do {
-      const ExprPtr item = grouping_item(0);
-      const bool is_list = item->kind == ExprKind::call && item->text == grouping_list_call && !item->args.empty();
-      std::ranges::copy(is_list ? item->args : std::vector{item}, std::back_inserter(groups));
+      add_groups(grouping_item(0), groups);
     } while (in_.accept(","));
     return groups;
   }
