@@ -16,9 +16,9 @@ namespace highwater::streams {
 namespace {
 
 // Each cut costs every stage that it changes a commit. The first change after a pause does not wait.
-const std::int64_t min_cut_interval_ms = std::atoi(std::getenv("HW_GAP") ? std::getenv("HW_GAP") : "10");
+constexpr std::int64_t min_cut_interval_ms = 10;
 // Up to here, a cut waits until the one before it has passed all stages, since both would compete for the processors.
-const std::int64_t max_cut_interval_ms = std::atoi(std::getenv("HW_CAP") ? std::getenv("HW_CAP") : "50");
+constexpr std::int64_t max_cut_interval_ms = 80;
 constexpr std::int64_t min_tick_interval_ms = 250;  // for cuts that only the clock needs
 constexpr std::int64_t cut_log_retry_ms = 500;
 

@@ -253,7 +253,7 @@ Result<void> Writer::commit(std::span<SharedTask* const> tasks, const kafka::Com
   if (instance_.settings.is_exactly_once) {
     if (log_changes(tasks, Stores::all)) log_progress(tasks, positions);
     // So the records travel beside the offsets.
-    if (static const bool early = !std::getenv("HW_LATE"); early) (void)producer_.flush(Milliseconds(0));
+    (void)producer_.flush(Milliseconds(0));
     // The offsets also fence a worker that has lost its tasks.
     if (begin() &&
         (offsets.empty() || record_result(producer_.send_offsets_with_metadata(offsets, consumer_.membership()))) &&
