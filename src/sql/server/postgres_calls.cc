@@ -340,8 +340,9 @@ void run_postgres_call(Backend& backend, const CallLinks& links, const http::Exc
   }
   SqlResult<Session> session = Session::open(backend, exchange, Json::object());
   if (!session) return exchange->respond(generic_error(session.error()));
-  // Without a link, the connection has ended or there is none, so its rows are never committed.
-  const CallLink link = links.find(exchange->request()).value_or(CallLink{session->read_point, session->changes});
+  // Without a link, no connection could commit changes, so they are refused as those of another transaction.
+  const CallLink unlinked{session->read_point, session->changes, session->changes->epoch() + 1};
+  const CallLink link = links.find(exchange->request()).value_or(unlinked);
   session->read_point = link.read_point;
   session->changes = link.changes;
   session->transaction = link.epoch;
