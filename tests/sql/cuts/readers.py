@@ -206,6 +206,11 @@ class Readers:
             error.add_note("\n".join(f"{reader.name} lacks it in {reader.behind(newest)}" for reader in readers))
             raise
 
+    def await_progress(self, what: str, readers: Sequence[Reader] = ()) -> float:
+        """The same for commits that are still to come."""
+        newest = self.history.newest
+        return self.await_true("further commits", lambda: self.history.newest > newest + 2) + self.await_newest(what, readers)
+
     def summary(self) -> list[str]:
         failures = sum((reader.failures for reader in self.all), collections.Counter())
         return [f"{self.answers()} answers, of which {sum(reader.warnings for reader in self.all)} warned, showed "

@@ -48,7 +48,7 @@ def kill(deployment: Deployment, readers: Readers, kind: str, turn: int) -> str:
         node = deployment.cluster.brokers()[turn % deployment.layout.nodes]
         node.kill()
         if deployment.layout.nodes > 1:
-            outage = f"{readers.await_newest('without a broker'):.1f} s without it, and "
+            outage = f"{readers.await_progress('without a broker'):.1f} s without it, and "
         node.start()
     elif kind == "worker":
         deployment.worker.kill()
@@ -59,9 +59,9 @@ def kill(deployment: Deployment, readers: Readers, kind: str, turn: int) -> str:
         victim.kill()
         if kind == "server" and deployment.servers:
             others = [reader for reader in readers.all if reader not in readers.by_server[number]]
-            outage = f"{readers.await_newest('without a server', others):.1f} s without it, and "
+            outage = f"{readers.await_progress('without a server', others):.1f} s without it, and "
         deployment.servers.insert(number, victim.start().wait_ready())
-    return f"kill -9 of a {kind}: all views were current after {outage}{readers.await_newest(f'after the restart of a {kind}'):.1f} s after its restart"
+    return f"kill -9 of a {kind}: all views were current after {outage}{readers.await_progress(f'after the restart of a {kind}'):.1f} s after its restart"
 
 
 def read_through_kills(deployment: Deployment, bank: Bank, reads: int, kills: Sequence[str], rates: tuple[float, float], say: Say) -> Faults:
