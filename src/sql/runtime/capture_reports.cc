@@ -122,6 +122,7 @@ bool CaptureReports::add_statement(const std::string& id, std::optional<cdc::Cap
   if (statement->age_ms) kept.as_of_ms = written_ms - *statement->age_ms;
   if (is_first || statement->held.empty()) kept.held_as_of_ms = kept.as_of_ms;
   kept.answered = std::max(kept.answered, statement->answered);
+  kept.written_ms = written_ms;
   kept.statement = std::move(*statement);
   return is_news;
 }

@@ -43,6 +43,7 @@ struct ConnectorGap {
 // The latest statement of a connector. Times are this server's wall clock, and 0 if they are unknown.
 struct KeptStatement {
   cdc::CaptureStatement statement;
+  std::int64_t written_ms = 0;  // by the worker's clock, so the same on all servers
   std::int64_t as_of_ms = 0;
   std::int64_t held_as_of_ms = 0;  // of the topics that are held
   std::int64_t answered = -1;      // the highest so far

@@ -49,9 +49,11 @@ void limit_status_segments(kafka::Admin& admin, const std::string& name) {
         admin.change_settings(kafka::Owner::topic, name, {{"segment.bytes", std::to_string(status_segment_bytes)}}));
 }
 
-streams::Ends stated_ends(const cdc::CaptureStatement& statement) {
+streams::Ends stated_ends(const cdc::CaptureStatement& statement, std::int64_t written_ms) {
   streams::Ends ends;
-  for (const auto& [topic, of_topic] : statement.topics) ends[topic] = {of_topic.topic_id, of_topic.offsets};
+  for (const auto& [topic, of_topic] : statement.topics)
+    ends[topic] = {.id = of_topic.topic_id, .offsets = of_topic.offsets, .stated_at = written_ms};
+  for (const std::string& topic : statement.held) ends[topic] = {.is_withheld = true, .stated_at = written_ms};
   return ends;
 }
 
@@ -429,7 +431,8 @@ void CaptureWatch::pass_kept_statements() {
     for (const auto& [name, of_feed] : reports_) {
       if (!feeds_.at(name).is_settled) continue;
       for (const auto& [id, statement] : of_feed.reports.valid_statements(io::read_monotonic()))
-        if (!is_overruled(name, id)) statements.push_back(stated_ends(statement));
+        if (!is_overruled(name, id))
+          statements.push_back(stated_ends(statement, of_feed.reports.statement_of(id)->written_ms));
     }
     for (streams::Ends& ends : statements)
       for (const std::string& topic : misstated_) ends.erase(topic);
@@ -539,7 +542,7 @@ void CaptureWatch::on_statement(const std::string& name, const std::string& id, 
   streams::Ends ends;
   const bool counts = [&] {
     const MutexLock lock(mutex_);
-    if (statement) ends = stated_ends(*statement);
+    if (statement) ends = stated_ends(*statement, written_ms);
     for (const std::string& topic : misstated_) ends.erase(topic);
     return !is_overruled(name, id);
   }();

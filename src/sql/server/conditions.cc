@@ -393,6 +393,8 @@ SqlResult<std::string> AnswerCheck::verdict(Findings found) const {
     text += fmt::format(" There are {} more.", texts.size() - max_shown_conditions);
   const auto has = [&](Finding::Kind kind) { return std::ranges::count(found, kind, &Finding::kind) > 0; };
   if (has(wrong) && !is_ksql_) return invalid(ErrorCause::bad_value, "The answer would be wrong." + text);
+  if (cut_ && cut_->number < floor_ && session_.read_point->holds())
+    return unavailable(ErrorCause::serialization_failure, "The answer would be incomplete." + text + " Run it again.");
   if (has(partial)) return unavailable("The answer would be incomplete." + text);
   std::ranges::replace_if(text, [](char letter) { return letter < ' ' || letter > '~'; }, '?');
   return (has(wrong) ? "The answer may be wrong." : "The answer may be old.") + text + age_text();

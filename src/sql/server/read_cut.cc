@@ -100,7 +100,8 @@ class CutChoice {
   SqlResult<void> await_newest() {
     const auto is_met = [this](const CutMachine& machine) {
       cut_.shared = machine.newest_shared(results_);
-      if (cut_.shared && !find_ends(machine, cut_.shared->number)) cut_.shared.reset();
+      if (cut_.shared && !(find_ends(machine, cut_.shared->number) && is_published(machine, cut_.shared->number)))
+        cut_.shared.reset();
       return cut_.shared && cut_.shared->number >= floor_;
     };
     if (cuts_.read(is_met)) return {};
@@ -108,7 +109,8 @@ class CutChoice {
     do {
       const std::string stopped = find_stopped(session_, cut_.queries, cut_.shared ? floor_ : streams::open_ended);
       const bool is_late = io::has_passed(patience);
-      if ((cut_.shared && !stopped.empty()) || (request_.reads_standbys && is_late)) {
+      // The later statements of a block would go back too.
+      if ((cut_.shared && !stopped.empty() && !point_.holds()) || (request_.reads_standbys && is_late)) {
         is_below_floor_ = cut_.shared.has_value();
         return {};
       }
@@ -117,6 +119,18 @@ class CutChoice {
         return unavailable(why_none(stopped));
     } while (!cuts_.wait(is_met, cut_check_interval));
     return {};
+  }
+
+  // Until a replacement has written its rows, the views that read it have those of the earlier definition.
+  bool is_published(const CutMachine& machine, CutNumber number) const {
+    if (results_.size() == 1 && !point_.holds()) return true;
+    for (std::size_t i = 0; i < results_.size(); ++i) {
+      const PersistentQuery& query = *cut_.queries[i];
+      if (query.predecessor && query.kind != PersistentQuery::Kind::source_table &&
+          machine.ends_at(query.target->topic, results_[i].application, number) == nullptr)
+        return false;
+    }
+    return true;
   }
 
   // Whether the first cut of one of the results is still to come.
@@ -156,7 +170,9 @@ class CutChoice {
       return std::pair(cut_.queries[static_cast<std::size_t>(found - results_.begin())], cut_of(*found));
     });
     const std::string behind = quote_identifier(last->target->name) + " is still reading its input.";
-    if (cut_.shared) return "The answer would be older than what this session has seen or written. " + behind;
+    if (cut_.shared)
+      return "The answer would be older than what this session has seen or written. " +
+             (stopped.empty() ? behind : stopped);
     if (newest != 0)
       return "The sources of this query have no moment in common now. " + (stopped.empty() ? behind : stopped);
     if (last->paused)

@@ -21,11 +21,12 @@ void end_span_by(CutSpan& span, CutNumber until, std::int64_t outdated_at) {
 
 // The parts of `spans` for which the timeline has ends.
 std::vector<CutSpan> intersect(const std::vector<CutSpan>& spans, const Timeline& timeline) {
+  const auto is_withheld = [](const auto& entry) { return entry.second.is_withheld; };
   std::vector<CutSpan> parts;
   for (const CutSpan& span : spans) {
     auto other = std::ranges::lower_bound(timeline.spans(), span.from.number, {}, &CutSpan::until);
     for (; other != timeline.spans().end() && other->from.number <= span.until; ++other) {
-      if (!other->ends) continue;
+      if (!other->ends || std::ranges::any_of(*other->ends, is_withheld)) continue;
       CutSpan& part = parts.emplace_back(span);
       part.from = later_cut(span.from, other->from);
       end_span_by(part, other->until, other->outdated_at);

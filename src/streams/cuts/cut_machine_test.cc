@@ -74,6 +74,34 @@ TEST_CASE("a stage whose input does not change gets no order, and stays current"
   CHECK(shared.outdated_at == max_time);
 }
 
+TEST_CASE("a stage skips the cuts at which an input is withheld, in whatever order servers pass the statements on") {
+  using enum CutReport::Kind;
+  CutMachine machine;
+  machine.apply({.kind = reset, .time = 1}, 0);
+  const auto apply = [&](CutReport report) {
+    report.epoch = machine.epoch();
+    machine.apply(report, 0);
+  };
+  const auto state = [&](std::int64_t time, TopicEnds lines) {
+    lines.stated_at = time;
+    apply({.ends = {{"invoices", {"id", {time}, false, time}}, {"lines", lines}}});
+  };
+  const StageId join_stage{"alarm"};
+  state(1, {"id", {1}});
+  apply({.kind = join, .stage = join_stage, .tasks = {0}, .shape = {1, 0, true, {{"invoices", ""}, {"lines", ""}}}});
+  REQUIRE(machine.order_of(join_stage));
+  apply({.kind = finish, .stage = join_stage, .tasks = {0}, .cut = machine.order_of(join_stage)->cut});
+  state(3, {.is_withheld = true});
+  state(2, {"id", {2}});
+  state(4, {.is_withheld = true});
+  CHECK(!machine.order_of(join_stage));
+  state(5, {"id", {9}});
+  state(4, {.is_withheld = true});
+  REQUIRE(machine.order_of(join_stage));
+  CHECK(machine.order_of(join_stage)->ends.at("invoices").of(0) == 5);
+  CHECK(!machine.ends_at("lines", "", machine.newest().number)->is_withheld);
+}
+
 TEST_CASE("a report that is cut off or damaged is refused or harmless") {
   const CutReport report{.kind = CutReport::Kind::join,
                          .stage = {"view", 1},

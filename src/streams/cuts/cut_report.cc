@@ -53,6 +53,8 @@ void TopicEnds::raise(std::int32_t partition, std::int64_t offset) {
 }
 
 bool TopicEnds::covers(const TopicEnds& other) const {
+  if (other.is_withheld) return is_withheld || other.stated_at < stated_at;
+  if (is_withheld) return other.stated_at != 0 && other.stated_at <= stated_at;
   if (is_other_topic(*this, other)) return false;
   for (std::int32_t partition = 0; partition < std::ssize(other.offsets); ++partition)
     if (of(partition) < other.of(partition)) return false;
@@ -61,6 +63,9 @@ bool TopicEnds::covers(const TopicEnds& other) const {
 
 bool TopicEnds::merge(const TopicEnds& later) {
   const bool has_changed = !covers(later);
+  if (!has_changed && (is_withheld || later.is_withheld)) return false;
+  is_withheld = later.is_withheld;
+  stated_at = std::max(stated_at, later.stated_at);
   if (is_other_topic(*this, later)) offsets.clear();
   if (!later.id.empty()) id = later.id;
   for (std::int32_t partition = 0; partition < std::ssize(later.offsets); ++partition)
@@ -88,7 +93,7 @@ std::string CutReport::encode() const {
   for (const auto& [topic, of_topic] : ends) {
     append_field(out, topic);
     append_field(out, of_topic.id);
-    append({std::ssize(of_topic.offsets)});
+    append({of_topic.is_withheld ? 1 : 0, of_topic.stated_at, std::ssize(of_topic.offsets)});
     for (const std::int64_t offset : of_topic.offsets) append({offset});
   }
   return out;
@@ -116,6 +121,8 @@ std::optional<CutReport> CutReport::decode(std::string_view bytes) {
   for (std::int64_t left = in.count(); left > 0; --left) {
     TopicEnds& of_topic = read.ends[in.text()];
     of_topic.id = in.text();
+    of_topic.is_withheld = in.number(1) == 1;
+    of_topic.stated_at = in.number(max_time);
     for (std::int64_t offsets = in.count(); offsets > 0; --offsets) of_topic.offsets.push_back(in.number());
   }
   return in.is_complete() ? std::optional(std::move(read)) : std::nullopt;

@@ -27,6 +27,9 @@ struct Cut {
 struct TopicEnds {
   std::string id = {};                     // empty if it is unknown
   std::vector<std::int64_t> offsets = {};  // by partition; a missing one ends at 0
+  // Its writer is sending the rows again, so no offsets fit the other topics, and its readers must skip such cuts.
+  bool is_withheld = false;
+  std::int64_t stated_at = 0;  // orders the statements that begin and end that; 0 unless its writer has stated the ends
 
   std::int64_t of(std::int32_t partition) const;
   void raise(std::int32_t partition, std::int64_t offset);

@@ -198,7 +198,7 @@ Ends CutLog::unsent_statements() const {
     if (machine_.cut_covering(topic, ends)) continue;
     // For other topics, the workers know better which one has the name now.
     const TopicEnds* present = machine_.ends_at(topic, "", machine_.newest().number);
-    if (is_stated(topic) || present == nullptr || present->id == ends.id) unsent[topic] = ends;
+    if (is_stated(topic) || (!ends.is_withheld && (present == nullptr || present->id == ends.id))) unsent[topic] = ends;
   }
   return unsent;
 }

@@ -1,5 +1,6 @@
 """What the sources state about their transactions and their databases reaches the readers of views."""
 
+import itertools
 import json
 import unittest
 
@@ -57,6 +58,27 @@ class Statements(AnswersTest):
         self.await_failure(RECENT, "has been stopped")
         self.replace_server()
         self.await_outcome(TOTAL, lambda rows, *_: rows == [["10006"]])
+
+    @unittest.skipUnless(PROGRAMS, "PostgreSQL is not installed")
+    def test_an_alarm_stays_silent_while_one_of_its_tables_is_read_again(self):
+        database = self.enterContext(Postgres())
+        database.run("""CREATE TABLE t (id int PRIMARY KEY, v int); CREATE TABLE u (id int PRIMARY KEY);
+            INSERT INTO t SELECT n, (n = 0)::int FROM generate_series(0, 5000) n; INSERT INTO u SELECT id FROM t""")
+        self.capture(database.source("again", "public.t,public.u"), "again.public.t")
+        self.ksql("""CREATE TABLE u (id INT PRIMARY KEY) WITH (kafka_topic='again.public.u', format='JSON', envelope='DEBEZIUM');
+            CREATE MATERIALIZED VIEW alarm AS SELECT t.id, t.v FROM t LEFT JOIN u ON u.id = t.id WHERE u.id IS NULL;""")
+        self.await_answer("SELECT id FROM alarm")
+        database.run("ALTER TABLE u ADD COLUMN c int DEFAULT 1")
+        ids = itertools.count(5001)
+
+        def is_read_again():
+            key = next(ids)
+            database.run(f"BEGIN; INSERT INTO t VALUES ({key}, 0); INSERT INTO u VALUES ({key}); COMMIT")
+            return int(self.platform.tool("get-offsets", "--topic", "again.public.u").rpartition(":")[2]) > 5000 + key
+
+        eventually("the second reading", is_read_again)
+        self.await_answer("SET real_time_recency = true; SELECT id FROM alarm")
+        self.assertEqual(self.platform.tool("consume", "ALARM", "-b", "-e"), "")
 
     @unittest.skipUnless(MARIADB, "needs Debian's mariadb-server")
     def test_a_replica_that_is_stopped_is_not_current(self):

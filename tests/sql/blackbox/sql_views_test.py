@@ -2,6 +2,7 @@
 
 import json
 import unittest
+from concurrent.futures import ThreadPoolExecutor
 
 from tests.sql.oracle.topics import Topics
 from tests.sql.support.results import table
@@ -37,6 +38,25 @@ class Views(TopicsTest):
 
     def warnings(self, text):
         return " ".join(each["message"] for each in self.ksql(text)[-1]["warnings"])
+
+    def test_a_replaced_view_and_its_reader_agree(self):
+        self.start()
+        self.ksql(stream("agree", 1))
+        self.insert("agree", ROWS)
+        self.create(view("agree"))
+        self.create("CREATE MATERIALIZED VIEW agree_all AS SELECT SUM(total) AS total FROM agree_v;")
+        difference = "SELECT (SELECT SUM(total) FROM agree_v) - total, total FROM agree_all;"
+        self.assert_rows(difference, [[0, 780]])
+
+        def has_changed():
+            (row,) = self.rows(difference)
+            self.assertEqual(row[0], 0)
+            return row[1] != 780
+
+        with ThreadPoolExecutor(1) as pool:
+            replaced = pool.submit(self.ksql, view("agree", where="WHERE v < 10"))
+            while not has_changed():
+                assert not replaced.done() or replaced.result()
 
     def sum_expired(self, name):
         """A view with the total 10, whose stream has only two of its records left."""
