@@ -78,7 +78,7 @@ class Statements(AnswersTest):
 
         eventually("the second reading", is_read_again)
         self.await_answer("SET real_time_recency = true; SELECT id FROM alarm")
-        self.assertEqual(self.platform.tool("consume", "ALARM", "-b", "-e"), "")
+        self.assertEqual(self.platform.tool("consume", "ALARM", "--end"), "")
 
     @unittest.skipUnless(MARIADB, "needs Debian's mariadb-server")
     def test_a_replica_that_is_stopped_is_not_current(self):
