@@ -30,7 +30,7 @@ def main() -> int:
     parser.add_argument("--accounts", type=int, default=100_000, help="of the bank; at most the default")
     parser.add_argument("--reads", type=int, default=100_000)
     parser.add_argument("--read-rate", type=float, default=500, help="a second, at most")
-    parser.add_argument("--write-rate", type=float, default=20, help="transactions a second")
+    parser.add_argument("--write-rate", type=float, default=1, help="transactions a second; on two cores, more leaves little for the reads")
     parser.add_argument("--kills", nargs="*", choices=KILLS, default=["worker", "server", "broker", "server-briefly", "worker", "broker"])
     parser.add_argument("--logs", help="a folder for the servers' logs")
     options = parser.parse_args()
