@@ -36,7 +36,10 @@ std::string_view stopped_predicate(const Session& session, const PersistentQuery
   const QueryHealth health = session.backend.queries.health(query);
   if (health.is_held) return "is held";
   if (query.paused) return "is paused";
-  return health.has_failed ? "has failed" : "";
+  // An obstacle, such as a broker that restarts, is worth waiting for.
+  const bool has_ended =
+      health.has_failed && session.backend.queries.report(query).status.state == streams::State::failed;
+  return has_ended ? "has failed" : "";
 }
 
 // A sentence on one of these queries, or of those upstream, that is stopped before the cut. Empty if none is.
@@ -109,11 +112,7 @@ class CutChoice {
     do {
       const std::string stopped = find_stopped(session_, cut_.queries, cut_.shared ? floor_ : streams::open_ended);
       const bool is_late = io::has_passed(patience);
-      // The later statements of a block would go back too.
-      if ((cut_.shared && !stopped.empty() && !point_.holds()) || (request_.reads_standbys && is_late)) {
-        is_below_floor_ = cut_.shared.has_value();
-        return {};
-      }
+      if (request_.reads_standbys && is_late) return {};
       HW_TRY(check_queries());
       if (io::has_passed(request_.deadline) || (is_late && !stopped.empty() && !is_any_starting()))
         return unavailable(why_none(stopped));
@@ -172,7 +171,7 @@ class CutChoice {
     const std::string behind = quote_identifier(last->target->name) + " is still reading its input.";
     if (cut_.shared)
       return "The answer would be older than what this session has seen or written. " +
-             (stopped.empty() ? behind : stopped);
+             (stopped.empty() ? behind : stopped + " A new session can read its old answer.");
     if (newest != 0)
       return "The sources of this query have no moment in common now. " + (stopped.empty() ? behind : stopped);
     if (last->paused)
@@ -215,7 +214,7 @@ class CutChoice {
     };
     const Instant limit = io::deadline_after(kafka::Milliseconds(prompt_view_ms));
     const std::shared_ptr<void> meanwhile = cuts_.lease({{"", {chosen.number}}});
-    for (bool is_done = cuts_.read(choose) || is_below_floor_; !is_done && !io::has_passed(limit);)
+    for (bool is_done = cuts_.read(choose); !is_done && !io::has_passed(limit);)
       is_done = cuts_.wait(choose, cut_check_interval) || !request_.goes_on();
     for (std::size_t i = 0; i < results_.size(); ++i)
       held->results[results_[i].application] = {results_[i].revision, chosen.stops[i]};
@@ -330,7 +329,6 @@ class CutChoice {
   std::vector<ResultId> results_;               // of cut_.queries
   std::map<std::string, std::string> writers_;  // of the scanned topics that end at the cut; empty for a source
   ReadCut cut_;
-  bool is_below_floor_ = false;  // the session has seen a later cut, which a stopped view lacks
 };
 
 }  // namespace

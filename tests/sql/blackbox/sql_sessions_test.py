@@ -140,6 +140,19 @@ class Sessions(PostgresTest):
                    re.search("58000.*this session's changes.*DIRECT.* is paused", refusal(client, "SELECT n FROM direct")))
         self.assertEqual(client.query("SELECT n FROM other"), [["0"]])
 
+    def test_a_session_does_not_go_back_to_a_paused_view(self):
+        self.start()
+        client = Client(self, self.port)
+        client.query(stream("back") + "".join(f"CREATE MATERIALIZED VIEW {name} AS SELECT COUNT(*) AS n FROM back;" for name in ("halted", "going")))
+        self.assertEqual(client.query("SELECT n FROM halted"), [["0"]])
+        query = next(it["id"] for it in self.ksql("SHOW QUERIES;")[0]["queries"] if "HALTED" in it["id"])
+        self.ksql(f"PAUSE {query};")
+        eventually("the pause", lambda: self.ksql(f"EXPLAIN {query};")[0]["queryDescription"]["phase"] == "PAUSED")
+        self.insert("back", [("a", 1)])
+        eventually("the record", lambda: client.query("SELECT n FROM going") == [["1"]])
+        self.assertRegex(refusal(client, "SELECT n FROM halted"), "58000.*older than what this session has seen.* is paused")
+        self.assertEqual(Client(self, self.port).exchange(b"Q", "SELECT n FROM halted\0"), [["0"]])
+
     def test_real_time_recency_waits_for_the_latest_commit(self):
         database = self.enterContext(Postgres())
         database.run("CREATE TABLE items (id int PRIMARY KEY, v int); INSERT INTO items VALUES (0, 0)")
