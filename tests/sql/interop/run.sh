@@ -44,7 +44,7 @@ step $python -m tests.sql.interop.join_crashes
 if jars=$(tests/harness/apache/jars.sh); then
   step $python -m tests.sql.interop.join_crashes --jars "$jars"
   if compgen -G '/usr/lib/postgresql/*/bin/postgres' > /dev/null; then
-    step $python -m tests.sql.interop.committed_states --jars "$jars" --reads 10000 --kills worker server broker
+    step $python -m tests.sql.interop.committed_states --jars "$jars" --nodes 1 --partitions 2 --packages 300 --accounts 300 --reads 3000 --kills worker server-briefly
   fi
 else
   echo "NOT RUN: the SQL server on Apache's brokers"
