@@ -252,8 +252,6 @@ Result<void> Writer::commit(std::span<SharedTask* const> tasks, const kafka::Com
                             const Positions& positions) {
   if (instance_.settings.is_exactly_once) {
     if (log_changes(tasks, Stores::all)) log_progress(tasks, positions);
-    // So the records travel beside the offsets.
-    (void)producer_.flush(Milliseconds(0));
     // The offsets also fence a worker that has lost its tasks.
     if (begin() &&
         (offsets.empty() || record_result(producer_.send_offsets_with_metadata(offsets, consumer_.membership()))) &&

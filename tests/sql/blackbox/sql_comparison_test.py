@@ -113,6 +113,8 @@ DIFFERENCES: dict[str, Callable[[Case], bool]] = {
     "a cast to `varchar(n)`": lambda case: (case.ours.type, case.theirs.type) == (25, 1043) and case.ours.text == case.theirs.text,
     "an array of arrays": lambda case: case.ours.type == 114 and case.has(r"^ARRAY\[(ARRAY|NULLIF\(ARRAY)"),
     "alternatives in a regular expression": lambda case: case.has(r"^regexp_.*'a\|ab'"),
+    "`width_bucket` next to its last bound": lambda case: (case.has(rf"^width_bucket.*'{case.ours.text}' AS \w+\)\)")
+                                                           and case.theirs.text in (str(int(case.ours.text) + 1), "-2147483648")),
 }
 
 
