@@ -25,6 +25,7 @@
 #include "sql/server/renewal.h"
 #include "sql/server/statements.h"
 #include "sql/server/system_tables.h"
+#include "sql/server/upstream.h"
 
 namespace highwater::sql {
 namespace {
@@ -186,12 +187,14 @@ class QueryRequest {
 
   Page written_page() const { return {statement_.query->limit, statement_.query->offset.value_or(0)}; }
 
-  // A pull query starts again if a table was replaced, or has become partial, while it was read.
+  // A pull query starts again if a table or one upstream was replaced, or it has become partial, while it was read.
   bool may_repeat() const {
     constexpr int max_repeats = 5;
     const auto is_replaced = [this](const Relation& from) {
       const PersistentQuery* source = session_.engine().query_of(from.name);
-      return source != nullptr && backend_.queries.is_outdated(*source);
+      return source != nullptr &&
+             std::ranges::any_of(upstream_of(session_.engine(), {source->id}, {}).queries,
+                                 [this](const PersistentQuery* it) { return backend_.queries.is_outdated(*it); });
     };
     return open_->is_pull && !is_forwarded() && repeats_ < max_repeats &&
            (has_become_partial_ || std::ranges::any_of(named_sources(*statement_.query), is_replaced));

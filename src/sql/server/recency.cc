@@ -353,6 +353,21 @@ std::vector<Lineage> other_views(const Session& session, std::span<const Lineage
   return others;
 }
 
+// Until this server has set a query up, it is not known whether the query follows cuts.
+SqlResult<void> await_supervisors(const Backend& backend, std::span<const Lineage> readers) {
+  const Instant deadline = io::deadline_after(backend.settings.pull_timeout);
+  for (const Lineage& reader : readers) {
+    while (reader.store != nullptr && !backend.queries.health(*reader.store).faults) {
+      if (backend.queries.is_outdated(*reader.store) || io::has_passed(deadline))
+        return unavailable(
+            fmt::format("The query of {} does not run on this server.", quote_identifier(reader.source->name)));
+      const kafka::BlockingScope blocking;
+      io::wait_until(io::deadline_after(shortest_recency_check));
+    }
+  }
+  return {};
+}
+
 SqlResult<void> check_transaction(const Session& session, std::span<const Lineage> readers) {
   const std::set<std::string> pending = session.changes->pending_topics();
   for (const Lineage& reader : readers) {
@@ -382,6 +397,7 @@ SqlResult<void> prepare_pull(Session& session, std::span<const PersistentQuery* 
   if (!must_wait && !is_repeatable) return {};
   const std::vector<Lineage> readers = lineages_of(session, stores, topics);
   if (readers.empty()) return {};
+  HW_TRY(await_supervisors(session.backend, readers));
   HW_TRY(check_transaction(session, readers));
   HW_ASSIGN(const CutNumber floor, find_floor(session, readers, Urgency::now, goes_on));
   if (const HeldCutPtr held = point.held()) {

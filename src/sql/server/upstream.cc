@@ -28,6 +28,9 @@ void add_query_lags(const Backend& backend, const PersistentQuery& query, std::s
   }
   const auto cut = backend.cuts.read([&](const streams::CutMachine& it) { return it.newest_shared({&result, 1}); });
   lags.push_back({backlog, cut ? std::optional(cut_age_ms(*cut)) : std::nullopt, index});
+  // The changes that a stopped query has missed before this server started may be as old as its cut.
+  if (cut && cut->outdated_at != streams::max_time && !unseen && cause != backlog)
+    lags.push_back({cause, io::read_wall().ms - cut->since.time, index});
   lags.push_back({no_cuts, delays.cuts.ms(), index});
 }
 

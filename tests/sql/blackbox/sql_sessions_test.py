@@ -153,6 +153,44 @@ class Sessions(PostgresTest):
         self.assertRegex(refusal(client, "SELECT n FROM halted"), "58000.*older than what this session has seen.* is paused")
         self.assertEqual(Client(self, self.port).exchange(b"Q", "SELECT n FROM halted\0"), [["0"]])
 
+    def test_a_restart_keeps_the_age_of_a_paused_view_and_refuses_no_block(self):
+        server = self.start()
+        client = Client(self, self.port)
+        client.query(stream("aged") + "".join(f"CREATE MATERIALIZED VIEW {name} AS SELECT COUNT(*) AS n FROM aged;" for name in ("halted", "going")))
+        self.insert("aged", [("a", 1)])
+        eventually("the record", lambda: client.query("SELECT n FROM halted") == [["1"]])
+        query = next(it["id"] for it in self.ksql("SHOW QUERIES;")[0]["queries"] if "HALTED" in it["id"])
+        self.ksql(f"PAUSE {query};")
+        eventually("the pause", lambda: self.ksql(f"EXPLAIN {query};")[0]["queryDescription"]["phase"] == "PAUSED")
+        self.insert("aged", [("a", 2)])
+        age = "SELECT age_ms FROM pg_highwater_answers WHERE relname = 'halted'"
+        eventually("an old answer", lambda: int(client.query(age)[0][0] or 0) > 20_000)
+        server.kill()
+        self.start()
+        client = Client(self, self.port)
+        client.query("BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT n FROM going; COMMIT")
+        self.assertGreater(int(eventually("an age", lambda: Client(self, self.port).query(age)[0][0])), 20_000)
+
+    def test_a_recent_read_outlasts_the_replacement_of_an_upstream_view(self):
+        self.start()
+        client = Client(self, self.port)
+        counts = "MATERIALIZED VIEW counts AS SELECT COUNT(*) AS n FROM renewed"
+        client.query(f"{stream('renewed')} {stream('gate')} CREATE {counts}; CREATE MATERIALIZED VIEW gated AS SELECT COUNT(*) AS n FROM gate;"
+                     "CREATE MATERIALIZED VIEW summed AS SELECT counts.n + gated.n AS n FROM counts, gated")
+        client.query("INSERT INTO renewed VALUES ('a', 1), ('b', 2)")
+        self.assertEqual(client.query("SELECT n FROM summed"), [["2"]])
+        # The read waits for as long as this transaction is open.
+        speaker = Speaker(self.platform.node.port)
+        self.addCleanup(speaker.close)
+        producer = Producer(speaker, "gate", joins=True)
+        self.assertEqual([producer.begin(), producer.put("gate", 0, [b'{"v": 1}'])], [0, 0])
+        reader = self.open_psql("SELECT n FROM summed", options="options=-creal_time_recency=true")
+        eventually("the read", lambda: 'highwater_sql_open_queries{type="pull"} 1' in self.sql.get("/metrics").text)
+        client.query(f"CREATE OR REPLACE {counts} WHERE v > 1")
+        eventually("the replacement", lambda: client.query("SELECT n FROM summed") == [["1"]])
+        self.assertEqual(producer.end(commits=False), 0)
+        self.assertEqual(reader.communicate(timeout=PATIENCE)[0].strip(), "1")
+
     def test_real_time_recency_waits_for_the_latest_commit(self):
         database = self.enterContext(Postgres())
         database.run("CREATE TABLE items (id int PRIMARY KEY, v int); INSERT INTO items VALUES (0, 0)")
