@@ -14,6 +14,7 @@ import subprocess
 import time
 
 from bench.broker.brokers import WINDOW_SECONDS, Highwater, thread_cpu_ns
+from tests.harness.cpu_time import loop_threads
 
 SECONDS_TRACED = 2
 ROUNDS = 6
@@ -66,11 +67,7 @@ class Setup:
 
 
 def reactors(pid):
-    names = {}
-    for tid in os.listdir(f"/proc/{pid}/task"):
-        with open(f"/proc/{pid}/task/{tid}/comm", encoding="ascii") as file:
-            names[int(tid)] = file.read().strip()
-    return {tid for tid, name in names.items() if name == "hw-core" or tid == pid}
+    return {int(task.name) for task in loop_threads(pid)}
 
 
 def futex_calls(setup):

@@ -7,6 +7,7 @@ import os
 import select
 import socket
 import time
+from contextlib import suppress
 from pathlib import Path
 
 from tests.harness.waiting import PATIENCE
@@ -14,9 +15,18 @@ from tests.harness.waiting import PATIENCE
 WALL_CLOCK = os.environ.get("HIGHWATER_WALL_CLOCK") == "1"
 
 
+def thread_names(pid: int) -> dict[Path, str]:
+    """By the thread's directory in /proc. The kernel's io_uring workers may end between the listing and the read."""
+    names = {}
+    for task in Path(f"/proc/{pid}/task").iterdir():
+        with suppress(FileNotFoundError, ProcessLookupError):
+            names[task] = (task / "comm").read_text().strip()
+    return names
+
+
 @functools.cache
 def loop_threads(pid: int) -> list[Path]:
-    return [task for task in Path(f"/proc/{pid}/task").iterdir() if task.name == str(pid) or (task / "comm").read_text() == "hw-core\n"]
+    return [task for task, name in thread_names(pid).items() if task.name == str(pid) or name == "hw-core"]
 
 
 def loop_seconds(pid: int | None) -> float:

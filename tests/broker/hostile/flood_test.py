@@ -46,7 +46,8 @@ class Hostile:
         cpus = sorted(os.sched_getaffinity(0))
         self.node_cpu, self.flood_cpu, self.probe_cpu = cpus[0], cpus[1 % len(cpus)], cpus[2 % len(cpus)]
         for task in os.listdir(f"/proc/{self.pid}/task"):
-            os.sched_setaffinity(int(task), {self.node_cpu})
+            with contextlib.suppress(ProcessLookupError):  # the thread has just ended
+                os.sched_setaffinity(int(task), {self.node_cpu})
         self.failures = []
 
     def check(self, what, holds):

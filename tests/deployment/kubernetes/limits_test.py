@@ -6,6 +6,7 @@ import tempfile
 import unittest
 from pathlib import Path
 
+from tests.harness.cpu_time import thread_names
 from tests.harness.monitoring import Scrape, get
 from tests.harness.paths import BINARY
 from tests.harness.waiting import PATIENCE, until
@@ -37,7 +38,7 @@ class LimitsTest(unittest.TestCase):
         self.assertEqual(re.findall(r"^ +log.cleaner.dedupe.buffer.size=(\d+)", described, re.M), [str(LIMIT // 8)])
         self.assertEqual(Scrape(8081).sum("highwater_registry_state_limit_bytes"), LIMIT // 2)
         (services,) = Path(f"/proc/{node.pid}/task/{node.pid}/children").read_text().split()
-        self.assertEqual([path.read_text() for path in Path(f"/proc/{services}/task").glob("*/comm")].count("hw-client\n"), 1)
+        self.assertEqual(list(thread_names(int(services)).values()).count("hw-client"), 1)
 
 
 if __name__ == "__main__":

@@ -4,10 +4,9 @@ import ctypes
 import signal
 import subprocess
 import unittest
-from contextlib import suppress
-from pathlib import Path
 
 from tests.harness.cases.node_case import NodeTest, run
+from tests.harness.cpu_time import thread_names
 from tests.harness.paths import BINARY
 from tests.harness.waiting import PATIENCE
 
@@ -16,10 +15,9 @@ SERVICES = BINARY + "-services"
 
 def thread_named(pid, name):
     """Not just any thread: the kernel's io_uring workers come and go, and take no signal."""
-    for task in Path(f"/proc/{pid}/task").iterdir():
-        with suppress(FileNotFoundError, ProcessLookupError):
-            if (task / "comm").read_text() == name + "\n":
-                return int(task.name)
+    for task, its_name in thread_names(pid).items():
+        if its_name == name:
+            return int(task.name)
     raise AssertionError(f"no thread is named {name}")
 
 

@@ -5,9 +5,9 @@ import os
 import struct
 import unittest
 from contextlib import closing
-from pathlib import Path
 
 from tests.harness.cases.node_case import NodeTest
+from tests.harness.cpu_time import thread_names
 from tests.harness.faults.damage import batches, content, flip, last_byte, segments
 from tests.harness.faults.power_cut import Disk, is_available
 from tests.harness.node import Node
@@ -53,7 +53,7 @@ class SegmentVerification(NodeTest):
 
     def copied_bytes(self, threads: tuple[str, ...]) -> int:
         """Out of the page cache. sendfile counts as a read and as a write."""
-        tasks = [task for task in Path(f"/proc/{self.pid}/task").iterdir() if (task / "comm").read_text().strip() in threads]
+        tasks = [task for task, name in thread_names(self.pid).items() if name in threads]
         counts = [dict(line.split(": ") for line in (task / "io").read_text().splitlines()) for task in tasks]
         return sum(int(one["rchar"]) - int(one["wchar"]) for one in counts)
 

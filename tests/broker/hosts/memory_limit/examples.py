@@ -12,6 +12,7 @@ from tests.broker.hosts.memory_limit.ledger import Partition
 from tests.broker.hosts.memory_limit.limited_cluster import LimitedCluster
 from tests.broker.hosts.memory_limit.options import MIB, Options
 from tests.broker.hosts.memory_limit.producer import Producer
+from tests.harness.cpu_time import loop_threads
 from tests.harness.faults.limited_disk import LimitedDisk
 from tests.harness.node import Node
 from tests.harness.waiting import until
@@ -112,8 +113,7 @@ def stalled_consumers(options: Options) -> str:
 
 def bytes_read_by_event_loops(node: Node) -> int:
     """From the disk. The first core runs on the main thread."""
-    pid = node.process.process.pid
-    loops = [task for task in Path(f"/proc/{pid}/task").iterdir() if task.name == str(pid) or (task / "comm").read_text() == "hw-core\n"]
+    loops = loop_threads(node.process.process.pid)
     return sum(int((task / "io").read_text().split("read_bytes:")[1].split()[0]) for task in loops)
 
 
