@@ -24,6 +24,7 @@ bool has_stopped(const PersistentQuery& query, const QueryHealth& health) {
 
 Coverage AnswerWatch::Track::coverage(Instant since) const {
   if (!covered && !has_filled) return Coverage::partial;
+  const bool is_on_cuts = cut_role != streams::CutRole::none;
   if (partial_at && (!covered || *covered < std::min(*partial_at, is_on_cuts ? Instant::never() : since)))
     return Coverage::partial;
   return behind_at && (!covered || *covered < since) ? Coverage::behind : Coverage::current;
@@ -146,14 +147,17 @@ kafka::Milliseconds AnswerWatch::step() {
     sequences.insert(query.sequence);
     const QueryHealth& health = all.emplace_back(&query, queries_.health(query)).second;
     const bool is_stopped = has_stopped(query, health);
-    const bool is_on_cuts = cuts_.is_member(application_id(settings_, query));
+    const streams::CutRole role = cuts_.role_of(application_id(settings_, query));
+    const bool follows_cuts = role == streams::CutRole::follows;
     {
       const MutexLock lock(mutex_);
-      if (std::exchange(track_of(query).is_on_cuts, is_on_cuts) != is_on_cuts) fills_.erase(query.sequence);
+      if (std::exchange(track_of(query).cut_role, role) != role) fills_.erase(query.sequence);
     }
-    if (is_on_cuts) delay = source_probe_interval;
-    if (health.faults) health.faults->set_reads(is_on_cuts ? FaultLedger::Reads::commits : FaultLedger::Reads::state);
-    if (is_on_cuts && !is_stopped && health.faults && !health.faults->all()) shared.push_back(&query);
+    if (follows_cuts) delay = source_probe_interval;
+    if (health.faults)
+      health.faults->set_reads(role == streams::CutRole::none ? FaultLedger::Reads::state
+                                                              : FaultLedger::Reads::commits);
+    if (follows_cuts && !is_stopped && health.faults && !health.faults->all()) shared.push_back(&query);
     if (is_stopped) faults_of(query, health, *state);
     if (is_stopped ? stopped_.insert(query.sequence).second : stopped_.erase(query.sequence) > 0) {
       fills_.erase(query.sequence);
@@ -203,7 +207,9 @@ void AnswerWatch::probe_sources(const std::vector<const PersistentQuery*>& reade
 SqlResult<std::string> AnswerWatch::check(const PersistentQuery& query, const Track& track, const LogState& state,
                                           const ApplicationIds& stopped, CatchUp& catch_up) {
   streams::Writers writers = TopicWriters(settings_, state, stopped).upstream_of(*query.plan);
-  if (!track.is_on_cuts) return catch_up.check(query, std::move(writers), settings_, *clients_);
+  if (track.cut_role == streams::CutRole::none) return catch_up.check(query, std::move(writers), settings_, *clients_);
+  if (track.cut_role == streams::CutRole::marks)
+    return catch_up.check_marks(query, std::move(writers), settings_, cuts_, *clients_);
   CutInputs inputs{.result = result_id(settings_, query), .writers = std::move(writers)};
   // A correction needs a new cut, whatever has stopped.
   const bool needs_correction = track.partial_at && track.covered < track.partial_at;
@@ -215,11 +221,15 @@ SqlResult<std::string> AnswerWatch::check(const PersistentQuery& query, const Tr
       const std::string& topic = read.source->topic;
       if (!followed.insert(topic).second) continue;
       const PersistentQuery* writer = writer_on_cuts(topic, state);
-      if (writer == nullptr)
+      if (writer == nullptr) {
         inputs.sources.insert(topic);
-      else if (streams::ResultId id = result_id(settings_, *writer);
-               !needs_correction && stopped->contains(id.application))
+        continue;
+      }
+      streams::ResultId id = result_id(settings_, *writer);
+      if (!needs_correction && stopped->contains(id.application))
         inputs.idle.push_back(std::move(id));
+      else if (cuts_.role_of(id.application) == streams::CutRole::marks)
+        inputs.marked[topic] = std::move(id.application);
       else
         pending.push_back(writer);
     }

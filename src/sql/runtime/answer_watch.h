@@ -53,7 +53,7 @@ class AnswerWatch {
     std::optional<Instant> behind_at;   // unset once the query has caught up
     std::optional<Instant> left_at;     // the last time at which it stopped being current
     streams::CutNumber floor = 0;
-    bool is_on_cuts = false;
+    streams::CutRole cut_role = streams::CutRole::none;
     bool has_filled = false;  // as its tasks have stored
     bool is_hurried = false;
     std::string progress = "It is starting.";

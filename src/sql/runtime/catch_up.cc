@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "common/io/linux/clock.h"
+#include "sql/runtime/cut_use.h"
 #include "sql/runtime/query_supervisor.h"
 #include "streams/runtime/progress_observer.h"
 
@@ -16,7 +17,10 @@ constexpr std::int64_t short_round_ms = 1000;
 constexpr std::int64_t longest_start_ms = 3000;
 constexpr kafka::Milliseconds stable_ends_limit{3000};
 constexpr kafka::Milliseconds round_cut_limit{1000};
+constexpr kafka::Milliseconds mark_wait{20};
 constexpr const char* starting_text = "It is starting.";
+constexpr const char* catching_up_text = "It is catching up with its input.";
+constexpr const char* cut_trouble_text = "The SQL server cannot use its topic of cuts. Its log has the cause.";
 constexpr const char* awaits_writers_text = "It is waiting for the queries that write its sources.";
 
 }  // namespace
@@ -87,8 +91,8 @@ SqlResult<void> CatchUp::begin_round(const PersistentQuery& query, const ServerS
   return {};
 }
 
-SqlResult<std::string> CatchUp::check(const PersistentQuery& query, streams::Writers writers,
-                                      const ServerSettings& settings, Clients& clients) {
+SqlResult<std::string> CatchUp::check_offsets(const PersistentQuery& query, streams::Writers writers,
+                                              const ServerSettings& settings, Clients& clients) {
   if (writers != writers_) tracker_.reset();
   writers_ = std::move(writers);
   if (!tracker_) HW_TRY(begin_round(query, settings, clients));
@@ -112,18 +116,45 @@ SqlResult<std::string> CatchUp::check(const PersistentQuery& query, streams::Wri
     is_done = is_done && target != targets_.end() && stated &&
               stated->finished_offset(committed->second.offset) >= target->second;
   }
-  if (is_done && end_round()) return "";
-  if (unread == 0 && !is_done && !writers_.empty()) return awaits_writers_text;
+  if (is_done) return "";
+  if (unread == 0 && !writers_.empty()) return awaits_writers_text;
   return fmt::format("It has {} records to read.", unread);
+}
+
+SqlResult<std::string> CatchUp::check(const PersistentQuery& query, streams::Writers writers,
+                                      const ServerSettings& settings, Clients& clients) {
+  HW_ASSIGN(std::string remaining, check_offsets(query, std::move(writers), settings, clients));
+  if (remaining.empty() && !end_round()) return catching_up_text;
+  return remaining;
+}
+
+SqlResult<std::string> CatchUp::check_marks(const PersistentQuery& query, streams::Writers writers,
+                                            const ServerSettings& settings, streams::CutLog& cuts, Clients& clients) {
+  if (cuts.trouble()) return cut_trouble_text;
+  const streams::ResultId result = result_id(settings, query);
+  if (!cut_) {
+    HW_ASSIGN(std::string remaining, check_offsets(query, std::move(writers), settings, clients));
+    if (!remaining.empty()) return remaining;
+    cuts.stir(result.application);
+    cut_ = cuts.await_cut({}, round_cut_limit);
+  }
+  std::optional<streams::SharedCut> reached;
+  const auto is_marked = [&](const streams::CutMachine& machine) {
+    reached = machine.newest_shared({&result, 1});
+    return reached && reached->number >= cut_;
+  };
+  if (!cut_ || !cuts.wait(is_marked, mark_wait) || !reached) return catching_up_text;
+  covered_cut_ = std::min(std::exchange(cut_, std::nullopt).value_or(0), reached->stops.front());
+  return end_round() ? "" : catching_up_text;
 }
 
 // -- By cuts --
 
-// Only a query that is not on cuts needs to be followed by its offsets.
+// Only a writer that does not follow cuts needs to be followed by its offsets.
 SqlResult<void> CatchUp::begin_round(const CutInputs& inputs, Clients& clients) {
   inputs_.clear();
   for (const auto& [topic, writers] : writers_) {
-    if (writers.empty() || !inputs.sources.contains(topic)) continue;
+    if (writers.empty() || !(inputs.sources.contains(topic) || inputs.marked.contains(topic))) continue;
     const auto facts = clients.admin().describe_topic(topic);
     if (!facts && is_unknown_topic(facts.error())) continue;
     if (!facts) return cluster_error(fmt::format("Cannot describe topic '{}'", topic), facts.error());
@@ -138,7 +169,7 @@ SqlResult<void> CatchUp::begin_round(const CutInputs& inputs, Clients& clients) 
 
 SqlResult<std::string> CatchUp::choose_cut(const CutInputs& inputs, streams::CutLog& cuts, StableEnds& stable,
                                            Clients& clients) {
-  if (cuts.trouble()) return "The SQL server cannot use its topic of cuts. Its log has the cause.";
+  if (cuts.trouble()) return cut_trouble_text;
   if (!inputs_.empty()) observe_writers(clients);
   if (targets_.size() < inputs_.size()) return awaits_writers_text;
   HW_ASSIGN(const streams::Ends ends, stable.of(inputs.sources));
@@ -150,6 +181,7 @@ SqlResult<std::string> CatchUp::choose_cut(const CutInputs& inputs, streams::Cut
     return std::ranges::all_of(ends, [&](const auto& it) { return machine.is_read(it.first); });
   };
   if (!cuts.read(is_read)) return starting_text;
+  for (const auto& [topic, application] : inputs.marked) cuts.stir(application);
   const std::optional<streams::CutNumber> cut = cuts.await_cut(ends, round_cut_limit);
   if (!cut) return starting_text;
   const auto has_sources = [&](const streams::CutMachine& machine) {
@@ -181,7 +213,7 @@ SqlResult<std::string> CatchUp::check(const CutInputs& inputs, streams::CutLog& 
   };
   const std::optional<streams::CutNumber> covering = cuts.read(find_covering);
   if (covering) covered_cut_ = *covering;
-  return covering && end_round() ? "" : "It is catching up with its input.";
+  return covering && end_round() ? "" : catching_up_text;
 }
 
 }  // namespace highwater::sql

@@ -30,12 +30,13 @@ class StableEnds {
   std::optional<kafka::Consumer> consumer_;
 };
 
-// What a query on cuts depends on.
+// What a query that follows cuts depends on.
 struct CutInputs {
   streams::ResultId result;
   std::set<std::string> sources = {};  // the topics that it reads, directly or through other queries on cuts
   streams::Writers writers = {};
-  std::vector<streams::ResultId> idle = {};  // those of the other queries that it need not wait for
+  std::vector<streams::ResultId> idle = {};        // those of the other queries that it need not wait for
+  std::map<std::string, std::string> marked = {};  // as `sources`, with the application that marks the topic's cuts
 };
 
 class CatchUp {
@@ -44,7 +45,11 @@ class CatchUp {
   SqlResult<std::string> check(const PersistentQuery& query, streams::Writers writers, const ServerSettings& settings,
                                Clients& clients);
 
-  // The same for a query on cuts. Its round ends when the result can be read at a cut that has the input.
+  // The same for a query that marks cuts. Its round ends when it has marked a cut after that.
+  SqlResult<std::string> check_marks(const PersistentQuery& query, streams::Writers writers,
+                                     const ServerSettings& settings, streams::CutLog& cuts, Clients& clients);
+
+  // The same for a query that follows cuts. Its round ends when the result can be read at a cut that has the input.
   SqlResult<std::string> check(const CutInputs& inputs, streams::CutLog& cuts, StableEnds& stable, Clients& clients);
 
   // The first cut at which the result has the input of the last complete round; 0 unless it is on cuts.
@@ -54,6 +59,9 @@ class CatchUp {
 
  private:
   SqlResult<void> begin_round(const PersistentQuery& query, const ServerSettings& settings, Clients& clients);
+  // Returns what the round waits for.
+  SqlResult<std::string> check_offsets(const PersistentQuery& query, streams::Writers writers,
+                                       const ServerSettings& settings, Clients& clients);
   SqlResult<void> begin_round(const CutInputs& inputs, Clients& clients);
   // Returns what the round's cut waits for.
   SqlResult<std::string> choose_cut(const CutInputs& inputs, streams::CutLog& cuts, StableEnds& stable,

@@ -116,14 +116,15 @@ std::vector<PersistentQueries::Wanted> PersistentQueries::choose_wanted(const Lo
   const TopicWriters topics(settings_, state, stopped_);
   const std::map<PlanPtr, CutUse> known = std::exchange(cut_uses_, {});
   std::vector<Wanted> wanted;
-  std::set<std::string> members, captured;
+  std::map<std::string, streams::CutRole> members;
+  std::set<std::string> captured;
   const auto add = [&](const PersistentQuery& query) {
     const auto found = known.find(query.plan);
     const CutUse use = cut_uses_[query.plan] = found != known.end() ? found->second : cut_use_of(settings_, query);
-    Wanted& added = wanted.emplace_back(&query, topics.upstream_of(*query.plan), nullptr);
-    if (!follows_cuts(use, added.writers)) return;
-    added.cuts = &cuts_;
-    members.insert(application_id(settings_, query));
+    streams::Writers writers = topics.upstream_of(*query.plan);
+    const streams::CutRole role = cut_role(query, use, writers);
+    wanted.emplace_back(&query, std::move(writers), role);
+    if (role != streams::CutRole::none) members[application_id(settings_, query)] = role;
   };
   for (const auto& [id, query] : state.engine.queries()) {
     add(query);
@@ -146,24 +147,25 @@ PersistentQueries::Entry PersistentQueries::create(const Wanted& wanted) {
   options.on_change = starter_.waker();
   options.writers = wanted.writers;
   return {std::make_shared<QuerySupervisor>(settings_, query, holds_.contains(query.id) ? holds_.at(query.id) : "",
-                                            std::move(options), wanted.cuts, processing_log_.for_query(query.id), log_),
+                                            std::move(options), cuts_, wanted.cut_role,
+                                            processing_log_.for_query(query.id), log_),
           query.stage,
           query.plan,
           query.paused,
           query.resumes,
           wanted.writers,
-          wanted.cuts};
+          wanted.cut_role};
 }
 
 void PersistentQueries::update(Entry& entry, Wanted wanted) {
   const PersistentQuery& query = *wanted.query;
   if (entry.writers != wanted.writers) entry.supervisor->set_writers(entry.writers = std::move(wanted.writers));
-  if (entry.cuts != wanted.cuts) entry.supervisor->set_cuts(entry.cuts = wanted.cuts);
+  if (entry.cut_role != wanted.cut_role) entry.supervisor->set_cut_role(entry.cut_role = wanted.cut_role);
   if (entry.plan == query.plan && entry.paused == query.paused && entry.resumes == query.resumes &&
       entry.stage == query.stage)
     return;
   if (entry.plan != query.plan) replaced_.push_back(entry.supervisor);
-  entry = {entry.supervisor, query.stage, query.plan, query.paused, query.resumes, entry.writers, entry.cuts};
+  entry = {entry.supervisor, query.stage, query.plan, query.paused, query.resumes, entry.writers, entry.cut_role};
   entry.supervisor->update(query);
 }
 

@@ -65,13 +65,13 @@ class PersistentQueries {
     bool paused = false;
     std::uint64_t resumes = 0;
     streams::Writers writers;
-    streams::CutLog* cuts = nullptr;  // if it follows cuts
+    streams::CutRole cut_role = streams::CutRole::none;
   };
   // How a query of the log must run.
   struct Wanted {
     const PersistentQuery* query;
     streams::Writers writers;
-    streams::CutLog* cuts;
+    streams::CutRole cut_role;
   };
   using Entries = std::map<std::pair<std::string, std::uint64_t>, Entry>;  // by query id and sequence
 

@@ -11,6 +11,7 @@
 #include "sql/plan/step_order.h"
 #include "sql/runtime/staged_rows.h"
 #include "streams/operators/topics.h"
+#include "streams/runtime/cut_log.h"
 #include "streams/runtime/job_runner.h"
 
 namespace highwater::sql {
@@ -111,7 +112,7 @@ kafka::Config application_config(const ServerSettings& settings, const Persisten
 }
 
 QuerySupervisor::QuerySupervisor(const ServerSettings& settings, PersistentQuery query, std::string hold_reason,
-                                 streams::ApplicationOptions options, streams::CutLog* cuts,
+                                 streams::ApplicationOptions options, streams::CutLog& cuts, streams::CutRole cut_role,
                                  ProcessingLog processing_log, Logger log)
     : settings_(settings),
       options_(std::move(options)),
@@ -122,6 +123,7 @@ QuerySupervisor::QuerySupervisor(const ServerSettings& settings, PersistentQuery
       query_(std::move(query)),
       hold_reason_(std::move(hold_reason)),
       cuts_(cuts),
+      cut_role_(cut_role),
       supervisor_(retry_options(settings, query_)),
       task_(settings.runtime.create_task([this] { return step(); })) {
   options_.runtime = settings.runtime;
@@ -155,9 +157,9 @@ void QuerySupervisor::set_writers(const streams::Writers& writers) {
   if (running_) running_->application.set_writers(writers);
 }
 
-void QuerySupervisor::set_cuts(streams::CutLog* cuts) {
+void QuerySupervisor::set_cut_role(streams::CutRole role) {
   const std::lock_guard lock(mutex_);
-  cuts_ = cuts;
+  cut_role_ = role;
   supervisor_.restart();
   task_.wake();
 }
@@ -276,7 +278,7 @@ Milliseconds QuerySupervisor::step() {
 }
 
 kafka::Result<RunningQueryPtr> QuerySupervisor::open(const PersistentQuery& query, streams::ApplicationOptions options,
-                                                     streams::CutLog* cuts) {
+                                                     streams::CutRole cut_role) {
   ExecutionContext context{settings_.registry_for(query), processing_log_};
   context.may_follow_cuts = true;
   context.faults = faults_;
@@ -297,8 +299,10 @@ kafka::Result<RunningQueryPtr> QuerySupervisor::open(const PersistentQuery& quer
   const auto skips = config.find("highwater.cache.skips.versions");
   const bool holds_results =
       query.plan->rules.is_view && topology->table && skips != config.end() && skips->second == "true";
-  if (cuts != nullptr)
-    streams::follow_cuts(topology->graph, {cuts, static_cast<std::int64_t>(query.plan->revision), holds_results});
+  const bool only_marks = cut_role == streams::CutRole::marks;
+  if (cut_role != streams::CutRole::none)
+    streams::follow_cuts(topology->graph, {&cuts_, static_cast<std::int64_t>(query.plan->revision),
+                                           holds_results && !only_marks, only_marks});
   HW_ASSIGN(streams::Application application, streams::Application::start(topology->graph, config, std::move(options)));
   // Otherwise the stored result is better: it has the values that functions such as UUID() gave the result's topic.
   if (query.is_replaced && topology->derived_table) topology->table = std::move(topology->derived_table);
@@ -310,16 +314,16 @@ void QuerySupervisor::start(Lock& lock) {
   query.paused = is_paused();
   active_plan_ = query.plan;
   streams::ApplicationOptions options = options_;
-  streams::CutLog* const cuts = cuts_;
+  const streams::CutRole cut_role = cut_role_;
   lock.unlock();
-  kafka::Result<RunningQueryPtr> opened = open(query, std::move(options), cuts);
+  kafka::Result<RunningQueryPtr> opened = open(query, std::move(options), cut_role);
   lock.lock();
   if (opened) {
     log_.info("Started query {}", query.id);
     running_ = std::move(*opened);
     running_->application.set_writers(options_.writers);
     supervisor_.on_started();
-    if (is_outdated(query.plan) || has_other_rights(query, query_) || cuts != cuts_) supervisor_.restart();
+    if (is_outdated(query.plan) || has_other_rights(query, query_) || cut_role != cut_role_) supervisor_.restart();
     return apply_pause();
   }
   active_plan_.reset();

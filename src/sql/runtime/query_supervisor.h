@@ -20,7 +20,8 @@
 
 namespace highwater::streams {
 class CutLog;
-}
+enum class CutRole : std::uint8_t;
+}  // namespace highwater::streams
 
 namespace highwater::sql {
 
@@ -101,15 +102,16 @@ class QuerySupervisor {
  public:
   // `options.on_change` is called when lacks_topic(), has_moved_keys() or health() changes.
   QuerySupervisor(const ServerSettings& settings, PersistentQuery query, std::string hold_reason,
-                  streams::ApplicationOptions options, streams::CutLog* cuts, ProcessingLog processing_log, Logger log);
+                  streams::ApplicationOptions options, streams::CutLog& cuts, streams::CutRole cut_role,
+                  ProcessingLog processing_log, Logger log);
   ~QuerySupervisor() { close(); }
 
   // After CREATE OR REPLACE, PAUSE or RESUME.
   void update(const PersistentQuery& query);
   void hold(const std::string& reason);
   void set_writers(const streams::Writers& writers);
-  // Null unless the query follows cuts. A change restarts it.
-  void set_cuts(streams::CutLog* cuts);
+  // Restarts the query.
+  void set_cut_role(streams::CutRole role);
   void terminate();
   // Begins to close the query, and keeps its state. Does not wait.
   void stop();
@@ -150,7 +152,7 @@ class QuerySupervisor {
   bool is_outdated(const PlanPtr& plan) const { return is_stopping_ || is_terminated_ || query_.plan != plan; }
 
   kafka::Result<RunningQueryPtr> open(const PersistentQuery& query, streams::ApplicationOptions options,
-                                      streams::CutLog* cuts);
+                                      streams::CutRole cut_role);
 
   const ServerSettings& settings_;
   streams::ApplicationOptions options_;  // the lock guards its writers
@@ -164,7 +166,8 @@ class QuerySupervisor {
   std::condition_variable changed_;
   PersistentQuery query_;
   std::string hold_reason_;
-  streams::CutLog* cuts_;
+  streams::CutLog& cuts_;
+  streams::CutRole cut_role_;
   supervisor::Supervisor supervisor_;
   PlanPtr active_plan_;      // from before the start until after the close
   RunningQueryPtr running_;  // from the start until the close begins

@@ -54,6 +54,7 @@ std::string find_stopped(const Session& session, std::vector<const PersistentQue
     if (const std::string_view predicate = stopped_predicate(session, query); !predicate.empty())
       return fmt::format("{} {}.", session.rights().to_describe(query) ? "Query " + query.id : "An upstream query",
                          predicate);
+    if (cuts.role_of(result.application) == streams::CutRole::marks) continue;
     for (const AliasedSource& read : query.plan->analysis.sources) {
       const PersistentQuery* writer = session.engine().query_of(read.source->name);
       if (writer != nullptr && read.source->derived && std::ranges::count(queries, writer) == 0)
@@ -295,12 +296,13 @@ class CutChoice {
     cut_.lease = cuts_.lease(std::move(leased));
   }
 
-  // The ends of a source are fresh only while a view reads it.
+  // The ends of a source are fresh only while a view reads it cut by cut.
   void add_topic(const Source& source) {
     bool is_read = false;
     for (std::size_t i = 0; i < results_.size(); ++i) {
       const PersistentQuery& query = *cut_.queries[i];
       if (source.derived && query.target->topic == source.topic) writers_[source.topic] = results_[i].application;
+      if (cuts_.role_of(results_[i].application) != streams::CutRole::follows) continue;
       for (const AliasedSource& read : query.plan->analysis.sources) is_read |= read.source->topic == source.topic;
     }
     // Under another name, the topic of a view is no source.

@@ -61,6 +61,10 @@ bool is_cut_member(const Backend& backend, const PersistentQuery* query) {
   return query != nullptr && backend.cuts.is_member(application_id(backend.settings, *query));
 }
 
+bool follows_cuts(const Backend& backend, const PersistentQuery* query) {
+  return backend.cuts.role_of(application_id(backend.settings, *query)) == streams::CutRole::follows;
+}
+
 bool is_standing_still(const Backend& backend, const PersistentQuery& query) {
   const QueryHealth health = backend.queries.health(query);
   return query.paused || health.is_held || health.has_failed;
@@ -90,6 +94,9 @@ class InputWait {
     HW_TRY(await_databases());
     for (const PersistentQuery* query : uncut_) {
       HW_TRY(await_query(*query));
+      if (const std::string id = application_id(backend_.settings, *query);
+          backend_.cuts.role_of(id) == streams::CutRole::marks)
+        backend_.cuts.stir(id);
       if (query->kind != PersistentQuery::Kind::source_table && is_read_further(query->target->topic))
         targets_[query->target->topic].reset();
     }
@@ -134,9 +141,9 @@ class InputWait {
         if (std::ranges::any_of(query->plan->analysis.sources, is_reached) && path.insert(query).second)
           topics.insert(query->target->topic);
     for (const PersistentQuery* query : path) {
-      const bool is_member = is_cut_member(backend_, query);
-      if (!is_member || (reader.store == nullptr && writes_topic(*query, reader.source->topic))) uncut_.insert(query);
-      if (!is_member) continue;
+      const bool follows = follows_cuts(backend_, query);
+      if (!follows || (reader.store == nullptr && writes_topic(*query, reader.source->topic))) uncut_.insert(query);
+      if (!follows) continue;
       for (const AliasedSource& read : query->plan->analysis.sources)
         if (is_reached(read) && !is_written_on_cuts(reader, read.source->topic)) cut_inputs_.insert(read.source->topic);
     }
@@ -276,8 +283,8 @@ class InputWait {
 // A view that has stopped gets no later cut, but may have the changes already.
 bool has_stopped_after(const Backend& backend, const Lineage& reader, const std::string& topic,
                        const kafka::Offsets& ends) {
-  const auto is_member = [&](const PersistentQuery* query) { return is_cut_member(backend, query); };
-  if (reader.store == nullptr || !std::ranges::all_of(reader.queries, is_member) ||
+  const auto follows = [&](const PersistentQuery* query) { return follows_cuts(backend, query); };
+  if (reader.store == nullptr || !std::ranges::all_of(reader.queries, follows) ||
       std::ranges::none_of(reader.queries,
                            [&](const PersistentQuery* query) { return is_standing_still(backend, *query); }))
     return false;
@@ -336,7 +343,7 @@ SqlResult<CutNumber> find_floor(const Session& session, std::span<const Lineage>
 std::vector<Lineage> other_views(const Session& session, std::span<const Lineage> read) {
   const Backend& backend = session.backend;
   const auto is_sound_query = [&](const PersistentQuery* it) {
-    return is_cut_member(backend, it) && !is_standing_still(backend, *it);
+    return follows_cuts(backend, it) && !is_standing_still(backend, *it);
   };
   const auto is_sound_input = [&](const Source* it) {
     return !wants_recency(session) ||
@@ -354,15 +361,19 @@ std::vector<Lineage> other_views(const Session& session, std::span<const Lineage
 }
 
 // Until this server has set a query up, it is not known whether the query follows cuts.
-SqlResult<void> await_supervisors(const Backend& backend, std::span<const Lineage> readers) {
+SqlResult<void> await_supervisors(const Backend& backend, std::span<const Lineage> readers,
+                                  const std::function<bool()>& goes_on) {
   const Instant deadline = io::deadline_after(backend.settings.pull_timeout);
+  kafka::Milliseconds pause = shortest_recency_check;
   for (const Lineage& reader : readers) {
     while (reader.store != nullptr && !backend.queries.health(*reader.store).faults) {
       if (backend.queries.is_outdated(*reader.store) || io::has_passed(deadline))
         return unavailable(
             fmt::format("The query of {} does not run on this server.", quote_identifier(reader.source->name)));
+      if (!goes_on()) return invalid("The query was closed.");
       const kafka::BlockingScope blocking;
-      io::wait_until(io::deadline_after(shortest_recency_check));
+      io::wait_until(io::deadline_after(pause));
+      pause = std::min(2 * pause, longest_recency_check);
     }
   }
   return {};
@@ -380,7 +391,7 @@ SqlResult<void> check_transaction(const Session& session, std::span<const Lineag
     if (session.read_point->holds() && !is_cut_member(session.backend, reader.store))
       return unsupported(
           fmt::format("{} cannot be read twice in the same state: use READ COMMITTED, or read a materialized view "
-                      "without windows or EMIT CHANGES.",
+                      "that is a table.",
                       name));
   }
   return {};
@@ -397,7 +408,7 @@ SqlResult<void> prepare_pull(Session& session, std::span<const PersistentQuery* 
   if (!must_wait && !is_repeatable) return {};
   const std::vector<Lineage> readers = lineages_of(session, stores, topics);
   if (readers.empty()) return {};
-  HW_TRY(await_supervisors(session.backend, readers));
+  HW_TRY(await_supervisors(session.backend, readers, goes_on));
   HW_TRY(check_transaction(session, readers));
   HW_ASSIGN(const CutNumber floor, find_floor(session, readers, Urgency::now, goes_on));
   if (const HeldCutPtr held = point.held()) {

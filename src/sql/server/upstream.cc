@@ -20,12 +20,13 @@ void add_query_lags(const Backend& backend, const PersistentQuery& query, std::s
   const Stalls::Delays delays = backend.stalls.delays_of(query);
   lags.push_back({rebalance, delays.own.rebalance.ms(), index});
   const streams::ResultId result = result_id(backend.settings, query);
-  if (!backend.cuts.is_member(result.application)) {
+  const streams::CutRole role = backend.cuts.role_of(result.application);
+  if (role != streams::CutRole::follows) {
     lags.push_back({backlog, delays.own.backlog.ms(), index});
     // Only this server's tasks are known.
     if (!health.faults || !health.faults->all()) lags.push_back({backlog, std::nullopt, index});
-    return;
   }
+  if (role == streams::CutRole::none) return;
   const auto cut = backend.cuts.read([&](const streams::CutMachine& it) { return it.newest_shared({&result, 1}); });
   lags.push_back({backlog, cut ? std::optional(cut_age_ms(*cut)) : std::nullopt, index});
   // The changes that a stopped query has missed before this server started may be as old as its cut.

@@ -77,7 +77,7 @@ void CutMachine::on_advance(const Ends& ends, std::int64_t time) {
 }
 
 void CutMachine::on_join(const CutReport& report) {
-  if (report.tasks.empty() || *report.tasks.rbegin() >= report.shape.tasks || report.shape.inputs.empty()) return;
+  if (report.tasks.empty() || *report.tasks.rbegin() >= report.shape.tasks) return;
   begin_cut(report.time);
   Stage& stage = stages_[report.stage];
   if (stage.shape != report.shape) {
@@ -114,6 +114,8 @@ void CutMachine::on_finish(const CutReport& report) {
   if (std::ssize(stage.finished) < stage.shape.tasks) return;
   stage.last = std::exchange(stage.order, nullptr);
   if (stage.due != max_time) clocked_.insert(report.stage);
+  // The tasks of a stage that marks cuts have waited for each other.
+  if (stage.shape.inputs.empty()) changed_.insert(report.stage.application);
   add_span(report.stage, stage, stage.last->cut);
 }
 

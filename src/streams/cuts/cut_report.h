@@ -53,7 +53,8 @@ struct StageShape {
   std::int32_t tasks = 0;
   std::int64_t revision = 0;  // changes when the same input gives other results
   bool is_last = false;       // it has the result of its application
-  // By topic: the application whose cuts say where it ends. Empty for a source.
+  // By topic: the application whose cuts say where it ends. Empty for a source. A stage that only marks cuts has no
+  // inputs here, and gets an order when it is stirred.
   std::map<std::string, std::string> inputs = {};
   std::set<std::string> outputs = {};
 

@@ -84,6 +84,10 @@ struct CutOptions {
   CutLog* log = nullptr;       // null if the graph does not follow cuts. It outlives the application
   std::int64_t revision = 0;   // see StageShape
   bool holds_results = false;  // an operator keeps all changes from the result store until their cut ends
+  // Event time orders the input, and the cuts only mark committed states of the result. Excludes holds_results.
+  bool only_marks = false;
+
+  bool gates_input() const { return log != nullptr && !only_marks; }
 };
 
 struct GraphBody {

@@ -230,7 +230,7 @@ class Task {
     return node.allows_skipping && options_.combines_updates && options_.skips_versions;
   }
   // See follow_cuts(). Until end_cut(), what the task has processed may be a part of a cut.
-  bool follows_cuts() const { return plan_.graph.cuts.log != nullptr; }
+  bool follows_cuts() const { return plan_.graph.cuts.gates_input(); }
   void begin_cut(std::int64_t time) {
     is_within_cut_ = true;
     cut_time_ = std::max(cut_time_, time);

@@ -31,7 +31,7 @@ void mark_auxiliary(Graph& graph, std::string_view store);
 
 // Whether a cut can end: no operator waits for event time, and no subtopology reads what depends on its own output.
 bool can_follow_cuts(const Graph& graph);
-// Makes the tasks process their input cut by cut (docs/decisions/0046-cuts.md). That needs exactly-once.
+// Makes the tasks process their input cut by cut, or mark cuts (docs/decisions/0046-cuts.md). Both need exactly-once.
 void follow_cuts(Graph& graph, const CutOptions& options);
 
 }  // namespace highwater::streams

@@ -54,10 +54,10 @@ void CutLog::stop() {
 
 // -- For the server --
 
-void CutLog::set_members(std::set<std::string> applications, std::set<std::string> stated_topics) {
+void CutLog::set_members(std::map<std::string, CutRole> applications, std::set<std::string> stated_topics) {
   const MutexLock lock(mutex_);
   if (applications == members_ && stated_topics == stated_topics_) return;
-  for (const std::string& application : members_)
+  for (const auto& [application, role] : members_)
     if (!applications.contains(application))
       queue({.kind = CutReport::Kind::leave, .epoch = machine_.epoch(), .stage = {application}});
   // The shape of a stage depends on which of its writers are members.
@@ -83,9 +83,10 @@ void CutLog::state(const Ends& ends) {
   task_.wake();
 }
 
-bool CutLog::is_member(const std::string& application) const {
+CutRole CutLog::role_of(const std::string& application) const {
   const MutexLock lock(mutex_);
-  return members_.contains(application);
+  const auto found = members_.find(application);
+  return found == members_.end() ? CutRole::none : found->second;
 }
 
 bool CutLog::is_stated(const std::string& topic) const {
@@ -104,6 +105,12 @@ bool CutLog::wait(const std::function<bool(const CutMachine&)>& is_met, kafka::M
   return true;
 }
 
+// In a later epoch, the stage marks a cut when it joins.
+void CutLog::stir(const std::string& application) {
+  const MutexLock lock(mutex_);
+  queue({.kind = CutReport::Kind::stir, .epoch = machine_.epoch(), .stage = {application}});
+}
+
 // Every later cut has what the machine has when it applies this server's last report, in whatever epoch: a task lists
 // the ends of its sources when it joins.
 std::optional<CutNumber> CutLog::await_cut(const Ends& ends, kafka::Milliseconds limit) {
@@ -115,7 +122,7 @@ std::optional<CutNumber> CutLog::await_cut(const Ends& ends, kafka::Milliseconds
   while (machine_.epoch() < 0)
     if (!lock.wait_until(changed_, deadline)) return std::nullopt;
   queue_advance();
-  for (const std::int64_t sequence = advance_sequence_; applied_sequence_ < sequence;)
+  for (const std::int64_t sequence = sequence_; applied_sequence_ < sequence;)
     if (!lock.wait_until(changed_, deadline)) return std::nullopt;
   return machine_.newest().number;
 }

@@ -22,6 +22,9 @@ namespace highwater::streams {
 
 struct NeededStops;
 
+// See CutOptions::only_marks.
+enum class CutRole : std::uint8_t { none, follows, marks };
+
 class CutLog {
  public:
   struct Options {
@@ -38,14 +41,15 @@ class CutLog {
 
   // -- For the server --
 
-  // The applications that follow cuts, and the source topics whose writer may state where transactions end. Such a
-  // topic has only stated ends, and none before the first statement.
-  void set_members(std::set<std::string> applications, std::set<std::string> stated_topics);
+  // The applications that follow or mark cuts, and the source topics whose writer may state where transactions end.
+  // Such a topic has only stated ends, and none before the first statement.
+  void set_members(std::map<std::string, CutRole> applications, std::set<std::string> stated_topics);
   // Those of the stated topics whose writer states nothing. They end at their last stable offsets, as all others do.
   void set_unstated(std::set<std::string> topics);
   // A whole statement of one writer, also with topics that nothing reads.
   void state(const Ends& ends);
-  bool is_member(const std::string& application) const;
+  CutRole role_of(const std::string& application) const;
+  bool is_member(const std::string& application) const { return role_of(application) != CutRole::none; }
 
   // -- For readers --
 
@@ -57,6 +61,8 @@ class CutLog {
   }
   // Waits until `is_met` returns true for the machine. Returns false after the limit.
   bool wait(const std::function<bool(const CutMachine&)>& is_met, kafka::Milliseconds limit) const;
+  // For an application that marks cuts: the cut of the next await_cut() has all that it has committed so far.
+  void stir(const std::string& application);
   // Waits for a cut that has all statements so far, and these last stable offsets of sources. Topics with stated
   // ends are left out of `ends`.
   std::optional<CutNumber> await_cut(const Ends& ends, kafka::Milliseconds limit);
@@ -107,7 +113,7 @@ class CutLog {
   mutable std::condition_variable changed_;
   CutMachine machine_ HW_GUARDED_BY(mutex_);
   CutLeases leases_ HW_GUARDED_BY(mutex_);
-  std::set<std::string> members_ HW_GUARDED_BY(mutex_);
+  std::map<std::string, CutRole> members_ HW_GUARDED_BY(mutex_);
   std::set<std::string> stated_topics_ HW_GUARDED_BY(mutex_);
   std::set<std::string> unstated_topics_ HW_GUARDED_BY(mutex_);
   Ends stated_ HW_GUARDED_BY(mutex_);    // the latest statements

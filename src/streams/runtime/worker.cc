@@ -22,11 +22,12 @@ Result<Milliseconds> Worker::step() {
   const std::int64_t end = monotonic_ms() + step_ms;
   do {
     delay_ = kafka::Task::until_woken;
-    for (const auto part : {&Worker::adopt_writers, &Worker::follow_turn, &Worker::update_pauses, &Worker::poll,
-                            &Worker::apply_assignment, &Worker::restore, &Worker::take_orders, &Worker::process,
-                            &Worker::ask_for_cuts, &Worker::finish_cuts, &Worker::serve_waits, &Worker::serve_merges,
-                            &Worker::follow_wall_clock, &Worker::close_idle_windows, &Worker::update_pauses,
-                            &Worker::limit_memory, &Worker::run_timers, &Worker::trim_snapshots})
+    for (const auto part :
+         {&Worker::adopt_writers, &Worker::follow_turn, &Worker::update_pauses, &Worker::poll,
+          &Worker::apply_assignment, &Worker::restore, &Worker::take_orders, &Worker::mark_cuts, &Worker::process,
+          &Worker::ask_for_cuts, &Worker::finish_cuts, &Worker::serve_waits, &Worker::serve_merges,
+          &Worker::follow_wall_clock, &Worker::close_idle_windows, &Worker::update_pauses, &Worker::limit_memory,
+          &Worker::run_timers, &Worker::trim_snapshots})
       if (ok()) (this->*part)();
   } while (ok() && delay_ == kafka::Task::at_once && monotonic_ms() < end);
   if (ok()) refresh_positions();
@@ -106,7 +107,7 @@ void Worker::process_subtopology(std::int32_t subtopology, std::int64_t now) {
   const std::vector<OwnedTask*> active = active_tasks(subtopology);
   const bool aligns = active.size() > 1 && is_aligned(subtopology);
   for (OwnedTask* owned : active) {
-    owned->inputs.buffers_all = aligns || !owned->shared->task->subtopology().ordered_outputs.empty();
+    owned->inputs.buffers_all = aligns || marks_since_ || !owned->shared->task->subtopology().ordered_outputs.empty();
     owned->inputs.clear_blocks();
     if (owned->inputs.buffers_all || instance_.plan.graph.ignores_outliers || instance_.options.commits_early)
       for (TaskInput& input : owned->inputs.partitions)
@@ -141,7 +142,7 @@ void Worker::resume_work(OwnedTask& owned) {
   } while (task.has_deferred_work() && !slice.is_over());
   // Otherwise every commit of a busy task could find it unfinished, and its readers would wait forever.
   const auto is_stated = [](const TaskInput& input) { return input.finished == input.committed; };
-  if (!task.has_deferred_work() && cuts_ == nullptr && !std::ranges::all_of(owned.inputs.partitions, is_stated))
+  if (!task.has_deferred_work() && !follows_cuts() && !std::ranges::all_of(owned.inputs.partitions, is_stated))
     task.request_commit();
   has_uncommitted_work_ = has_uncommitted_input_ = true;
   active_at_ = monotonic_ms();
@@ -158,12 +159,12 @@ void Worker::process() {
   for (auto& [id, owned] : tasks_) {
     const std::lock_guard lock(owned.shared->mutex);
     Task& task = *owned.shared->task;
-    const bool awaits_order = cuts_ != nullptr && parts_.at(id.subtopology).cut.phase == StageCut::Phase::idle;
+    const bool awaits_order = follows_cuts() && parts_.at(id.subtopology).cut.phase == StageCut::Phase::idle;
     if (owned.shared->role == Role::active && !is_held() && !awaits_order) {
       const std::int64_t clock = task.clock();
       has_uncommitted_work_ |= task.punctuate(Clock::wall_clock, clock);
       // A later time needs another cut.
-      if (const auto due = task.next_punctuation(Clock::wall_clock); due && (cuts_ == nullptr || *due <= clock))
+      if (const auto due = task.next_punctuation(Clock::wall_clock); due && (!follows_cuts() || *due <= clock))
         run_again_in(*due - clock);
       resume_work(owned);
       wants_commit |= task.take_commit_request();
@@ -249,6 +250,7 @@ void Worker::commit() {
     if (std::exchange(has_uncommitted_input_, false)) runner_.on_progress();
     checkpoint_timer_.arm(monotonic_ms());
     cleanup_timer_.arm(monotonic_ms());
+    ask_for_mark();
   }
   committed_at_ = monotonic_ms();
   commit_timer_.reset(committed_at_);

@@ -77,7 +77,8 @@ class Worker final : public Job {
   }
   bool ok() const { return result_.has_value(); }
   // Then nothing is processed, and no timeout runs.
-  bool is_held() const { return is_paused_ || turn_state_ == client::ReadTurn::State::waiting; }
+  bool is_held() const { return is_paused_ || marks_since_ || turn_state_ == client::ReadTurn::State::waiting; }
+  bool follows_cuts() const { return instance_.plan.graph.cuts.gates_input(); }
   void run_again_in(std::int64_t ms) {
     delay_ = std::min(delay_, Milliseconds(std::clamp<std::int64_t>(ms, 0, INT32_MAX)));
   }
@@ -149,6 +150,13 @@ class Worker final : public Job {
   Result<Ends> list_outputs(std::int32_t subtopology, const CutOrder& order);
   void report_cut(std::int32_t subtopology, StageCut& stage);
   void finish_cuts();
+  static void mark_result(const SharedTask& shared, CutNumber number);
+
+  // worker_marks.cc: marking cuts in the result of tasks that keep the order of event time
+  std::optional<std::int32_t> find_marking_stage() const;
+  void ask_for_mark();
+  bool mark_cut(std::int32_t subtopology, StageCut& stage);
+  void mark_cuts();
 
   // worker_snapshots.cc: the earlier states of result stores
   NeededStops needed_stops() const;
@@ -247,7 +255,9 @@ class Worker final : public Job {
   CutLog* cuts_ = instance_.plan.graph.cuts.log;
   std::shared_ptr<std::atomic<bool>> has_cut_news_ = std::make_shared<std::atomic<bool>>();
   std::shared_ptr<void> cut_listener_;
-  std::optional<Error> obstacle_;  // as the runner knows it
+  std::optional<std::int32_t> marking_stage_ = find_marking_stage();
+  std::optional<std::int64_t> marks_since_;  // while the tasks must write nothing, because a cut is being marked
+  std::optional<Error> obstacle_;            // as the runner knows it
   std::unique_ptr<kafka::Consumer> consumer_;
   std::unique_ptr<Writer> writer_;
 };

@@ -23,11 +23,6 @@ std::vector<std::size_t> outputs_of_stage(const Plan& plan, std::int32_t subtopo
   return topics;
 }
 
-void mark_result(const SharedTask& shared, CutNumber number) {
-  for (Store* store : shared.stores())
-    if (store->definition().order) store->mark_cut(number);
-}
-
 // A former owner that does not know of its expulsion may have reported a cut without changes for the tasks.
 bool has_missed_stop(const CutMachine& machine, const CutReport& join, CutNumber whole) {
   const ResultId result{join.stage.application, join.shape.revision};
@@ -43,6 +38,11 @@ bool has_read_cut(const Task& task, const TaskInputs& inputs, std::int64_t time)
 
 }  // namespace
 
+void Worker::mark_result(const SharedTask& shared, CutNumber number) {
+  for (Store* store : shared.stores())
+    if (store->definition().order) store->mark_cut(number);
+}
+
 // -- Joining --
 
 void Worker::listen_to_cuts() {
@@ -57,9 +57,9 @@ void Worker::listen_to_cuts() {
 void Worker::resume_cut(OwnedTask& owned) {
   owned.whole = {};
   for (TaskInput& input : owned.inputs.partitions) {
-    input.is_gated = true;
+    input.is_gated = follows_cuts();
     const auto stated = stated_at_start_.find(input.partition);
-    if (stated == stated_at_start_.end() || input.committed != input.position()) continue;
+    if (!input.is_gated || stated == stated_at_start_.end() || input.committed != input.position()) continue;
     input.finished = stated->second.finished_offset(input.committed);
     if (stated->second.revision == instance_.plan.graph.cuts.revision) owned.whole = stated->second.cut;
   }
@@ -75,7 +75,7 @@ StageShape Worker::shape_of(std::int32_t subtopology) const {
   StageShape shape{.tasks = task_count(part, topics_), .revision = plan.graph.cuts.revision, .is_last = true};
   for (const std::size_t input : part.inputs) {
     const ClusterTopic& topic = topics_.topics[input];
-    if (topic.partitions == 0) continue;  // a missing source
+    if (topic.partitions == 0 || !follows_cuts()) continue;  // a missing source has no partitions
     std::string& writer = shape.inputs[topic.name];
     const auto named = writers->find(topic.name);
     if (plan.graph.topics[input].is_internal) {
@@ -86,7 +86,7 @@ StageShape Worker::shape_of(std::int32_t subtopology) const {
   }
   for (const std::size_t output : outputs_of_stage(plan, subtopology)) {
     shape.outputs.insert(topics_.topics[output].name);
-    shape.is_last = shape.is_last && !plan.graph.topics[output].is_internal;
+    if (follows_cuts() && plan.graph.topics[output].is_internal) shape.is_last = false;
   }
   return shape;
 }
@@ -141,7 +141,7 @@ bool Worker::keep_joined(std::int32_t subtopology, StageCut& stage) {
 // -- Reading a cut --
 
 void Worker::take_orders() {
-  if (cuts_ == nullptr || !has_cut_news_->exchange(false)) return;
+  if (!follows_cuts() || !has_cut_news_->exchange(false)) return;
   for (auto& [subtopology, part] : parts_) {
     StageCut& stage = part.cut;
     // A stage looks again when it has reported, and a worker when it is no longer held.
@@ -184,7 +184,7 @@ void Worker::begin_cut(OwnedTask& owned, const CutOrder& order) {
 
 // Fetched records beyond the cut show that there must be another one.
 void Worker::ask_for_cuts() {
-  if (cuts_ == nullptr) return;
+  if (!follows_cuts()) return;
   refresh_positions();
   const std::int64_t now = monotonic_ms();
   Ends ends;
@@ -205,8 +205,7 @@ void Worker::ask_for_cuts() {
     if (now < input.stir_at) continue;
     input.observed = input.available;
     input.stir_at = 0;
-    cuts_->send(
-        {.kind = CutReport::Kind::stir, .epoch = stage.epoch, .stage = {stage.shape.inputs.at(partition.topic)}});
+    cuts_->stir(stage.shape.inputs.at(partition.topic));
   }
   if (!ends.empty()) cuts_->observe(ends);
 }
@@ -290,6 +289,7 @@ void Worker::report_cut(std::int32_t subtopology, StageCut& stage) {
     report.ends = std::move(*ends);
   }
   for (const OwnedTask* owned : active_tasks(subtopology)) {
+    if (!follows_cuts()) break;
     report.due = std::min(report.due, owned->shared->task->next_punctuation(Clock::wall_clock).value_or(max_time));
     // A later commit states the cut, if this one had nothing else to write.
     const auto is_stated = [](const TaskInput& input) { return input.finished == input.position(); };
@@ -305,7 +305,7 @@ void Worker::report_cut(std::int32_t subtopology, StageCut& stage) {
 
 void Worker::finish_cuts() {
   using enum StageCut::Phase;
-  if (cuts_ == nullptr) return;
+  if (!follows_cuts()) return;
   bool has_finished = false;
   for (auto& [subtopology, part] : parts_) {
     if (!ok() || is_held() || (part.cut.phase != reading && part.cut.phase != releasing)) continue;

@@ -175,7 +175,7 @@ kafka::CommittedOffsets Worker::state_progress() {
     const std::lock_guard lock(owned.shared->mutex);
     owned.shared->task->flush();
     statement.task = owned.output->state_time();
-    statement.cut = owned.stated = owned.whole;
+    if (follows_cuts()) statement.cut = owned.stated = owned.whole;
     statement.revision = instance_.plan.graph.cuts.revision;
     if (statement.task.is_unfinished) run_again_in(0);
     if (!ok(owned.shared->check())) break;
@@ -338,7 +338,7 @@ void Worker::serve_waits() {
   waits_.clear();
   waiting_ = 0;
   is_observing_ = false;
-  if (is_held() || cuts_ != nullptr) return;
+  if (is_held() || follows_cuts()) return;
   commit_for_readers();
   for (auto& [subtopology, part] : parts_) {
     const std::int64_t now = monotonic_ms();

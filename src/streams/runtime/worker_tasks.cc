@@ -204,7 +204,7 @@ void Worker::activate(OwnedTask& task) {
   const std::lock_guard lock(task.shared->mutex);
   if (!ok(task.shared->check())) return;
   // It may have stopped within a cut.
-  if (cuts_ != nullptr) operators.begin_cut(0);
+  if (follows_cuts()) operators.begin_cut(0);
   operators.start();
   resume_progress(task);
   if (cuts_ != nullptr) resume_cut(task);

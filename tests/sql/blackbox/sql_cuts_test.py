@@ -71,6 +71,44 @@ class Cuts(unittest.TestCase):
             self.assertEqual(seen, sorted(seen))
         self.assertEqual(list(self.deployment.changes("gap")), [])
 
+    def test_a_view_in_event_time_is_read_at_a_cut(self):
+        self.deployment.execute("CREATE STREAM clicks (page STRING KEY, visitor INT) WITH (kafka_topic='clicks', value_format='JSON', partitions=2);"
+                                "CREATE TABLE visitors (id INT PRIMARY KEY, country STRING) WITH (kafka_topic='visitors', value_format='JSON', partitions=2);"
+                                + "".join(f"INSERT INTO visitors (ROWTIME, id, country) VALUES (1, {visitor}, 'country{visitor}');" for visitor in range(10)))
+        self.deployment.create_views({
+            "countries": "SELECT country, COUNT(*) AS n FROM clicks JOIN visitors FOR SYSTEM_TIME AS OF clicks.ROWTIME ON visitor = id GROUP BY country",
+            "total": "SELECT SUM(n) AS n FROM countries"})
+        broker, batches = self.enterContext(Connection(self.deployment.cluster.brokers()[0].port)), itertools.count()
+        sessions = [postgres_session(self.stack, port) for port in self.deployment.ports]
+        counts = [[0], [0]]
+        in_countries, in_total = (f"SELECT COALESCE(SUM(n), 0) FROM {view}" for view in ("countries", "total"))
+
+        def write():
+            number = next(batches)
+            batch = batch_of([Record(b"page", json.dumps({"visitor": visitor}).encode(), number + 2) for visitor in range(10)])
+            until(PATIENCE, "a write", lambda: broker.produce_batch("clicks", number % 2, batch)[0] == 0)
+
+        def read():
+            for session, seen in zip(sessions, counts):
+                try:
+                    seen.extend(int(session(query)[0][0][0]) for query in (in_countries, in_total))
+                    self.assertEqual(session(f"SELECT ({in_countries}) - ({in_total})")[0], [("0",)])
+                except Refusal as refusal:
+                    self.assertTrue(refusal.is_temporary, refusal)
+
+        with running([write], 0.02) as check:
+            until(PATIENCE, "20 states", lambda: check() or read() or all(len(set(seen)) > 20 for seen in counts), is_timed=True)
+            block = postgres_session(self.stack, self.deployment.ports[0])
+            block("BEGIN ISOLATION LEVEL REPEATABLE READ")
+            held = block(in_countries)[0]
+            until(PATIENCE, "a later state", lambda: check() or read() or counts[0][-1] > int(held[0][0]))
+            self.assertEqual([block(query)[0] for query in (in_countries, in_total)], [held, held])
+        total = 10 * next(batches)
+        sessions[0]("INSERT INTO clicks VALUES ('page', 3)")
+        self.assertEqual([sessions[0](query)[0] for query in (in_total, in_countries)], [[(str(total + 1),)]] * 2)
+        for seen in counts:
+            self.assertEqual(seen, sorted(seen))
+
 
 if __name__ == "__main__":
     unittest.main()
