@@ -203,6 +203,21 @@ std::string stream_warning(const Source& stream, const LogState& state, Clients&
       stream.topic, quote_identifier(stream.name));
 }
 
+std::unexpected<Error> refuse_used_topic(const Source& view, std::string_view cause) {
+  return invalid(fmt::format(
+      "Topic '{}' already has records, which the readers of {} would take for its rows.{} Delete the topic, or choose "
+      "another one with WITH (KAFKA_TOPIC='...').",
+      view.topic, quote_identifier(view.name), cause));
+}
+
+// Several running queries may share a topic on purpose.
+SqlResult<FormerRows> check_stream_view(const Source& view, const LogState& state, Clients& clients) {
+  if (state.count_writers(view.topic) > 0) return FormerRows();
+  HW_ASSIGN(const auto extent, ClusterEnvironment(clients, nullptr).describe_extent(view.topic, 0));
+  if (extent && extent->starts != extent->ends) return refuse_used_topic(view, "");
+  return FormerRows();
+}
+
 }  // namespace
 
 void note_ended_tables(const LogState& before, CommandLog& commands, Clients& clients, const Logger& log) {
@@ -233,6 +248,7 @@ SqlResult<void> note_inserted_rows(const std::string& topic, CommandLog& command
 SqlResult<FormerRows> delete_former_rows(const Source& table, const ServerSettings& settings, CommandLog& commands,
                                          Clients& clients) {
   const kafka::BlockingScope blocking;
+  if (table.kind != SourceKind::table && table.is_view) return check_stream_view(table, *commands.state(), clients);
   if (table.kind != SourceKind::table) return FormerRows{.warning = stream_warning(table, *commands.state(), clients)};
   const SqlResult<std::size_t> deleted = FormerRowDeleter(table.topic, settings, commands, clients).run();
   if (deleted) return FormerRows{*deleted};
@@ -240,6 +256,7 @@ SqlResult<FormerRows> delete_former_rows(const Source& table, const ServerSettin
     return unavailable(fmt::format("The earlier rows in topic '{}' must be deleted first. {}. Repeat the statement.",
                                    table.topic, deleted.error().text));
   }
+  if (table.is_view) return refuse_used_topic(table, fmt::format(" {}.", deleted.error().text));
   return FormerRows{
       .warning = fmt::format("Topic '{}' keeps its earlier records, so its readers may see rows that {} does not have. "
                              "{}. To start empty, drop the table with DELETE TOPIC, or choose another KAFKA_TOPIC.",

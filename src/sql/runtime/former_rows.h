@@ -12,7 +12,7 @@ namespace highwater::sql {
 
 struct FormerRows {
   std::size_t deleted = 0;
-  std::string warning;  // why the topic may keep rows that the new table or stream does not have
+  std::string warning;  // in ksqlDB's dialect: why the topic may keep rows that the new table or stream does not have
 };
 
 // Call it after a command, with the state before it. Notes where the results of the tables end whose queries it has
@@ -23,6 +23,7 @@ SqlResult<void> note_inserted_rows(const std::string& topic, CommandLog& command
 
 // Call it before the command that starts the query of `table` is submitted. It deletes all rows or none, and only if
 // the topic has a TableWriter and no rows after its end. Blocks for up to minutes. After an error, a retry may help.
+// A view is refused if rows stay, because the views over it would show them.
 SqlResult<FormerRows> delete_former_rows(const Source& table, const ServerSettings& settings, CommandLog& commands,
                                          Clients& clients);
 

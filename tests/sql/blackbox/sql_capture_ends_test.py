@@ -11,8 +11,8 @@ from tests.sql.support.answers import AnswersTest
 from tests.sql.support.server import eventually
 
 JSON = {f"{part}.converter": "org.apache.kafka.connect.json.JsonConverter" for part in ("key", "value")}
-DECLARE = """CREATE TABLE t (id INT PRIMARY KEY, v INT) WITH (kafka_topic='{}', format='JSON', envelope='DEBEZIUM');
-    CREATE MATERIALIZED VIEW total AS SELECT SUM(v) AS n FROM t;"""
+DECLARE = """CREATE TABLE t (id INT PRIMARY KEY, v INT) WITH (kafka_topic='{0}', format='JSON', envelope='DEBEZIUM');
+    CREATE MATERIALIZED VIEW total WITH (kafka_topic='{0}_total') AS SELECT SUM(v) AS n FROM t;"""
 TOTAL = "SELECT n FROM total"
 RECENT = "SET real_time_recency = true; " + TOTAL
 

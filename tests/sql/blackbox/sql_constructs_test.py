@@ -218,7 +218,7 @@ class Constructs(PostgresTest):
 
     def setUp(self):
         super().setUp()
-        self.start({"ksql.output.topic.name.prefix": self.id()[-20:]})
+        self.start({"ksql.output.topic.name.prefix": self.id().rpartition(".")[2]})
         self.database.run("DROP SCHEMA public CASCADE; CREATE SCHEMA public")
         for name, columns in TABLES.items():
             view = f"VIEW {name[0]} AS SELECT * FROM {name}"

@@ -194,7 +194,7 @@ class Statements(PostgresTest):
     def test_literals_and_casts_are_those_of_postgresql(self):
         self.start()
         self.ksql("CREATE TABLE typed (id INT PRIMARY KEY, t TIMESTAMP, n DOUBLE) WITH (kafka_topic='typed', format='JSON', partitions=2);"
-                  "CREATE MATERIALIZED VIEW shown AS SELECT * FROM typed; INSERT INTO typed VALUES (1, '2024-02-29T13:25:00', 1e7);")
+                  "CREATE MATERIALIZED VIEW shown WITH (kafka_topic='typed_shown') AS SELECT * FROM typed; INSERT INTO typed VALUES (1, '2024-02-29T13:25:00', 1e7);")
         self.assert_rows("SELECT CAST(t AS STRING) FROM shown;", [["2024-02-29T13:25:00.000"]])
         uuid = "a0eebc99-9c0b-4ef8-bb6d-6bb9bd380a11"
         wire = Wire(self, self.port)

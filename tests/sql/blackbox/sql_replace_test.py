@@ -56,6 +56,17 @@ class Replace(ResultsTest):
         self.copy("foreign")
         self.assert_rows("SELECT * FROM foreign_y;", [["mine", 1]])
 
+    def test_a_view_refuses_a_topic_with_other_records(self):
+        self.start()
+        self.ksql(stream("used"))
+        self.insert("used", ROWS)
+        self.platform.tool("topics", "--create", "--topic", "USED_X", "--partitions", "2")
+        self.write("USED_X", 0, ("mine", {"N": 1}, 0))
+        for select in "SELECT k, SUM(v) AS n FROM used GROUP BY k", "SELECT * FROM used":
+            self.assertIn("Topic 'USED_X' already has records", self.refusal(f"CREATE MATERIALIZED VIEW used_x AS {select};"))
+        self.create("CREATE MATERIALIZED VIEW used_x WITH (kafka_topic='used_other') AS SELECT k, SUM(v) AS n FROM used GROUP BY k;")
+        self.assert_rows("SELECT * FROM used_x;", ROWS)
+
     def assert_kept(self, name):
         for _ in range(2):
             created = self.ksql(SUMS.format(name, "", ""))[0]

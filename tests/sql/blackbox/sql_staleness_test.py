@@ -78,7 +78,7 @@ class Connectors(StalenessTest):
         self.await_warning_of("SELECT v FROM t", "has been stopped")
         # As the first event of a transaction whose rest is missing.
         self.platform.tool("produce", "torn.public.t", "--keys", "|", input='{"id": 2}|{"op": "c", "after": {"id": 2, "v": 1}}\n')
-        self.ksql("CREATE MATERIALIZED VIEW size AS SELECT COUNT(*) AS n FROM t;")
+        self.ksql("CREATE MATERIALIZED VIEW size WITH (kafka_topic='stopped_size') AS SELECT COUNT(*) AS n FROM t;")
         self.assertEqual(self.await_outcome("SELECT n FROM size", lambda _rows, _warnings, error: not error)[0], [["1"]])
 
     def test_a_connector_cannot_speak_for_a_prefix_that_it_does_not_write(self):
@@ -163,7 +163,7 @@ class Connectors(StalenessTest):
         self.start()
         self.capture(database, "again", "public.t", JSON | {"status.update.interval.ms": 200})
         self.declare("t", "v BIGINT", "again.public.t")
-        self.ksql("CREATE MATERIALIZED VIEW size AS SELECT COUNT(*) AS n, SUM(v) AS total FROM t;")
+        self.ksql("CREATE MATERIALIZED VIEW size WITH (kafka_topic='reread_size') AS SELECT COUNT(*) AS n, SUM(v) AS total FROM t;")
         self.await_answer("SELECT n, total FROM size", ["3000", "3000"])
         # No event tells that a row has another key now.
         database.run("ALTER TABLE t ALTER v TYPE bigint USING 2, ALTER id TYPE int USING id + 1")
@@ -270,7 +270,7 @@ class Connectors(StalenessTest):
         self.start()
         self.capture(database, "skips", "public.t", JSON | {"highwater.copy": "false", "skipped.operations": "t", "signal.enabled.channels": "kafka"})
         self.declare("t", "v INT", "skips.public.t")
-        self.ksql("CREATE MATERIALIZED VIEW size AS SELECT COUNT(*) AS n FROM t;")
+        self.ksql("CREATE MATERIALIZED VIEW size WITH (kafka_topic='unsent_size') AS SELECT COUNT(*) AS n FROM t;")
         view, remedy = "SELECT n FROM size", "highwater.copy=true, then stop the connector, reset its offsets and resume it"
         self.await_answer(view, ["12"])
         del self.config["skipped.operations"]
