@@ -79,6 +79,13 @@ void CutMachine::on_advance(const Ends& ends, std::int64_t time) {
 void CutMachine::on_join(const CutReport& report) {
   if (report.tasks.empty() || *report.tasks.rbegin() >= report.shape.tasks) return;
   begin_cut(report.time);
+  // A stage that marks cuts is the only one of its application, whatever stages an earlier plan had.
+  const auto is_displaced = [&](const auto& entry) {
+    return entry.first != report.stage && (report.shape.inputs.empty() || entry.second.shape.inputs.empty());
+  };
+  const std::string& application = report.stage.application;
+  if (std::any_of(stages_.lower_bound({application, 0}), stages_.upper_bound({application, INT32_MAX}), is_displaced))
+    on_leave(application, report.time);
   Stage& stage = stages_[report.stage];
   if (stage.shape != report.shape) {
     close(report.stage, stage);
@@ -87,7 +94,7 @@ void CutMachine::on_join(const CutReport& report) {
     for (const auto& input : stage.shape.inputs) readers_[input].insert(report.stage);
   }
   for (const std::int32_t task : report.tasks) stage.members[task] = report.cut;
-  changed_.insert(report.stage.application);
+  changed_.insert(application);
   // After a long pause, the stage gets the latest cut instead, which may be the same.
   if (stage.order && stage.order->cut.time < newest_.time - max_skipped_age_ms)
     stage.ordered = std::exchange(stage.order, nullptr)->cut.number - 1;

@@ -74,6 +74,40 @@ TEST_CASE("a stage whose input does not change gets no order, and stays current"
   CHECK(shared.outdated_at == max_time);
 }
 
+TEST_CASE("a stage that marks cuts gets an order for each stir, and replaces the stages of an earlier plan") {
+  using enum CutReport::Kind;
+  CutMachine machine;
+  machine.apply({.kind = reset, .time = 1}, 0);
+  const auto apply = [&](CutReport report) {
+    report.epoch = machine.epoch();
+    const std::set<std::string> changed = machine.apply(report, 0);
+    REQUIRE(machine.broken_invariant() == "");
+    return changed;
+  };
+  const StageId earlier{"windows", 0}, marking{"windows", 1}, reader{"total"};
+  const StageShape shape{2, 0, true, {}, {"windows"}};
+  apply({.kind = join, .stage = earlier, .tasks = {0, 1}, .shape = shape});
+  apply({.kind = join, .stage = marking, .tasks = {0, 1}, .shape = shape});
+  apply({.kind = join, .stage = reader, .tasks = {0}, .shape = {1, 0, true, {{"windows", "windows"}}}});
+  CHECK(!machine.order_of(earlier));
+  for (const std::int64_t end : {3, 7}) {
+    REQUIRE(machine.order_of(marking));
+    const Cut cut = machine.order_of(marking)->cut;
+    apply({.kind = finish, .stage = marking, .tasks = {0}, .cut = cut, .ends = {{"windows", {"id", {end - 1}}}}});
+    CHECK(!machine.order_of(reader));
+    CHECK(apply({.kind = finish, .stage = marking, .tasks = {1}, .cut = cut, .ends = {{"windows", {"id", {end}}}}}) ==
+          std::set<std::string>{"windows", "total"});
+    CHECK(!machine.order_of(marking));
+    REQUIRE(machine.order_of(reader));
+    CHECK(machine.order_of(reader)->ends.at("windows").of(0) == end);
+    apply({.kind = finish, .stage = reader, .tasks = {0}, .cut = machine.order_of(reader)->cut});
+    const auto shared = machine.newest_shared(std::array{ResultId{"windows"}, ResultId{"total"}}).value_or(SharedCut());
+    CHECK(shared.number == machine.newest().number);
+    CHECK(shared.stops.at(0) == cut.number);
+    apply({.kind = stir, .stage = marking});
+  }
+}
+
 TEST_CASE("a stage skips the cuts at which an input is withheld, in whatever order servers pass the statements on") {
   using enum CutReport::Kind;
   CutMachine machine;
