@@ -9,6 +9,7 @@
 #include "streams/runtime/settings.h"
 
 namespace highwater::sql {
+namespace {
 
 CutUse cut_use_of(const ServerSettings& settings, const PersistentQuery& query) {
   if (!query.plan->rules.is_view && query.kind != PersistentQuery::Kind::source_table) return CutUse::never;
@@ -18,18 +19,45 @@ CutUse cut_use_of(const ServerSettings& settings, const PersistentQuery& query) 
   if (!topology) return CutUse::never;
   if (!streams::can_follow_cuts(topology->graph)) return CutUse::marks;
   const Plan& plan = *query.plan;
-  const auto reads_capture = [](const AliasedSource& it) { return is_captured(*it.source); };
   if (read->order_timeout_ms == 0) return CutUse::follows;
-  // The partitions of plain topics are not cut at one moment, so a later cut may have a record with an earlier time.
   const bool keeps_order = needs_order(plan) || plan.analysis.kind == SourceKind::table;
-  if (plan.rules.is_view && keeps_order && !std::ranges::all_of(plan.analysis.sources, reads_capture))
-    return CutUse::marks;
-  return CutUse::follows_without_writers;
+  return plan.rules.is_view && keeps_order ? CutUse::follows_captures : CutUse::follows_without_writers;
 }
 
-streams::CutRole cut_role(const PersistentQuery& query, CutUse use, const streams::Writers& writers) {
+}  // namespace
+
+CutUse CutRoles::use_of(const PersistentQuery& query) {
+  const auto [entry, is_new] = uses_.try_emplace(query.plan);
+  if (is_new) entry->second = known_.contains(query.plan) ? known_.at(query.plan) : cut_use_of(settings_, query);
+  return entry->second;
+}
+
+// Directly, or through views that follow cuts.
+bool CutRoles::reads_only_captures(const PersistentQuery& query, const streams::Writers& writers) {
+  std::set<std::string_view> followed;
+  for (std::vector<const PersistentQuery*> pending{&query}; !pending.empty();) {
+    const PersistentQuery& reader = *pending.back();
+    pending.pop_back();
+    for (const auto& [alias, source] : reader.plan->analysis.sources) {
+      if (!followed.insert(source->topic).second) continue;
+      const auto written = writers.find(source->topic);
+      if (written == writers.end() && is_captured(*source)) continue;
+      const PersistentQuery* writer = source->derived ? engine_.query_of(source->name) : nullptr;
+      if (writer == nullptr || source->kind != SourceKind::table ||
+          (written != writers.end() && written->second.size() > 1))
+        return false;
+      if (const CutUse use = use_of(*writer); use != CutUse::follows && use != CutUse::follows_captures) return false;
+      pending.push_back(writer);
+    }
+  }
+  return true;
+}
+
+streams::CutRole CutRoles::of(const PersistentQuery& query, const streams::Writers& writers) {
+  const CutUse use = use_of(query);
   const auto is_written = [](const auto& entry) { return !entry.second.empty(); };
-  if (use == CutUse::follows || (use == CutUse::follows_without_writers && std::ranges::none_of(writers, is_written)))
+  if (use == CutUse::follows || (use == CutUse::follows_captures && reads_only_captures(query, writers)) ||
+      (use == CutUse::follows_without_writers && std::ranges::none_of(writers, is_written)))
     return streams::CutRole::follows;
   // A source table writes no topic whose commits could be marked.
   const bool marks = use != CutUse::never && query.kind != PersistentQuery::Kind::source_table;

@@ -114,15 +114,13 @@ void PersistentQueries::delete_unused_directories(const LogState& state) const {
 std::vector<PersistentQueries::Wanted> PersistentQueries::choose_wanted(const LogState& state,
                                                                         std::list<PersistentQuery>& successors) {
   const TopicWriters topics(settings_, state, stopped_);
-  const std::map<PlanPtr, CutUse> known = std::exchange(cut_uses_, {});
+  CutRoles roles(settings_, state.engine, std::move(cut_uses_));
   std::vector<Wanted> wanted;
   std::map<std::string, streams::CutRole> members;
   std::set<std::string> captured;
   const auto add = [&](const PersistentQuery& query) {
-    const auto found = known.find(query.plan);
-    const CutUse use = cut_uses_[query.plan] = found != known.end() ? found->second : cut_use_of(settings_, query);
     streams::Writers writers = topics.upstream_of(*query.plan);
-    const streams::CutRole role = cut_role(query, use, writers);
+    const streams::CutRole role = roles.of(query, writers);
     wanted.emplace_back(&query, std::move(writers), role);
     if (role != streams::CutRole::none) members[application_id(settings_, query)] = role;
   };
@@ -136,6 +134,7 @@ std::vector<PersistentQueries::Wanted> PersistentQueries::choose_wanted(const Lo
   }
   for (const auto& [name, source] : state.engine.catalog().sources)
     if (is_captured(*source)) captured.insert(source->topic);
+  cut_uses_ = roles.take_uses();
   cuts_.set_members(std::move(members), std::move(captured));
   return wanted;
 }

@@ -95,7 +95,7 @@ class PersistentQueries {
   std::shared_ptr<streams::MemoryPool> memory_;
   mutable std::mutex mutex_;
   Entries entries_;
-  std::map<PlanPtr, CutUse> cut_uses_;
+  CutUses cut_uses_;
   std::vector<SupervisorPtr> replaced_;       // until the new version has taken over
   std::vector<SupervisorPtr> terminated_;     // until their state is deleted
   std::map<std::string, std::string> holds_;  // reasons by query id; none is empty

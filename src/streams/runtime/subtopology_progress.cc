@@ -68,14 +68,18 @@ bool order_mixed_input(Task& task, TaskInput& input, const Cursors& cursors) {
     return true;
   }
   if (input.merge) return false;
+  sort_input(task, input, input.position(), cursors, is_table);
+  if (input.progress.latest()) input.merge->note_frontier(latest);
+  return true;
+}
+
+void sort_input(Task& task, TaskInput& input, std::int64_t start, const Cursors& cursors, bool is_table) {
   const auto time_of = [&task, index = input.index,
                         extracts = task.extracts_time(input.index)](const kafka::Received& record) {
     return extracts ? task.peek_time(index, record) : record.timestamp;
   };
-  input.set_merge(std::make_unique<TimeSorter>(time_of, input.position(), cursors,
+  input.set_merge(std::make_unique<TimeSorter>(time_of, start, cursors,
                                                is_table ? TimeSorter::Content::table : TimeSorter::Content::stream));
-  if (input.progress.latest()) input.merge->note_frontier(latest);
-  return true;
 }
 
 }  // namespace highwater::streams

@@ -99,7 +99,7 @@ void Worker::poll() {
     run = input->pass_gate(run);
     if (run.empty()) return;
     const std::lock_guard lock(task->shared->mutex);
-    task->inputs.add(*task->shared->task, *input, run, 2 * queue_limit(), time_slice());
+    add_input(*task, *input, run, time_slice());
   });
 }
 

@@ -144,6 +144,7 @@ class Worker final : public Job {
   bool keep_joined(std::int32_t subtopology, StageCut& stage);
   void take_orders();
   void begin_cut(OwnedTask& owned, const CutOrder& order);
+  void add_input(OwnedTask& owned, TaskInput& input, std::span<const kafka::Received> records, TimeSlice slice);
   void ask_for_cuts();
   void check_lost_input(std::span<OwnedTask* const> tasks, StageCut& stage);
   void release_results(std::int32_t subtopology, StageCut& stage);

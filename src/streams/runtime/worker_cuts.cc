@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "common/foundation/base/try.h"
+#include "streams/runtime/plan_routes.h"
 #include "streams/runtime/worker.h"
 
 namespace highwater::streams {
@@ -178,8 +179,21 @@ void Worker::begin_cut(OwnedTask& owned, const CutOrder& order) {
         ok<void>(failure(Error::Kind::closed, fmt::format("Source topic '{}' has new partitions", topic.name)));
     const TimeSlice slice = time_slice();
     for (; ok() && !input.early.empty() && input.early.front().offset < input.end; input.early.pop())
-      owned.inputs.add(task, input, {&input.early.front(), 1}, 2 * queue_limit(), slice);
+      add_input(owned, input, {&input.early.front(), 1}, slice);
   }
+}
+
+// Several tasks of a table may have written the partition, so a task that keeps the order of time sorts each cut.
+void Worker::add_input(OwnedTask& owned, TaskInput& input, std::span<const kafka::Received> records, TimeSlice slice) {
+  Task& task = *owned.shared->task;
+  const auto has_writer = [&] {
+    const std::shared_ptr<const Writers> writers = instance_.writers();
+    return writers->contains(input.partition.topic) && !writers->at(input.partition.topic).empty();
+  };
+  if (input.is_gated && !input.is_internal && !input.merge && input.queue.empty() && settings_.order_timeout_ms > 0 &&
+      keeps_order(task.subtopology()) && has_writer())
+    sort_input(task, input, records.front().offset, {}, true);
+  owned.inputs.add(task, input, records, 2 * queue_limit(), slice);
 }
 
 // Fetched records beyond the cut show that there must be another one.

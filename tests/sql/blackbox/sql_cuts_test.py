@@ -38,6 +38,29 @@ class Cuts(unittest.TestCase):
     def test_a_large_transaction_shows_at_once_and_a_paused_view_delays_no_other(self):
         self.assert_none(read_during_large_transaction(self.deployment, Database(self.stack), 20_000, 200, print))
 
+    @unittest.skipUnless(PROGRAMS, "PostgreSQL is not installed")
+    def test_a_view_of_views_with_every_version_shows_whole_transactions(self):
+        database = Database(self.stack)
+        database.run(f"CREATE TABLE accounts (id int PRIMARY KEY, balance int); INSERT INTO accounts SELECT seq, 0 FROM {database.series(2000)}")
+        self.deployment.capture(database, ["accounts"])
+        self.deployment.execute("SET 'highwater.cache.skips.versions' = 'false';"
+                                "CREATE MATERIALIZED VIEW branches AS SELECT id / 4 AS branch, SUM(balance) AS balance FROM accounts GROUP BY id / 4;"
+                                "CREATE MATERIALIZED VIEW bank AS SELECT SUM(balance) AS balance, MAX(balance) AS highest FROM branches;")
+        session, seen = postgres_session(self.stack, self.deployment.ports[0]), set()
+
+        def read():
+            try:
+                seen.update(session("SELECT balance, highest FROM bank")[0])
+            except Refusal as refusal:
+                self.assertTrue(refusal.is_temporary, refusal)
+            self.assertLessEqual({balance for balance, _ in seen}, {"0"})
+
+        for highest in range(4, 44, 4):
+            database.run("UPDATE accounts SET balance = balance + CASE WHEN id <= 1000 THEN 1 ELSE -1 END")
+            until(PATIENCE, "the transaction", lambda highest=highest: read() or ("0", str(highest)) in seen, is_timed=True)
+        self.assertEqual(self.deployment.execute("EXPLAIN " + self.deployment.execute("DESCRIBE bank;")[0]["sourceDescription"]["writeQueries"][0]["id"] + ";")
+                         [0]["queryDescription"]["consistency"], "CUTS")
+
     def test_views_of_a_plain_topic_agree(self):
         self.deployment.execute("CREATE STREAM clicks (page STRING KEY, visitor INT) WITH (kafka_topic='clicks', value_format='JSON', partitions=2);")
         self.deployment.create_views({
