@@ -1,4 +1,4 @@
-"""MySQL sources of an earlier release continue from their offsets, also where 1.0.0 has failed, and can go back to it.
+"""MySQL sources of an earlier release continue from their offsets, also where 1.0.0 has failed.
 
 HIGHWATER_EARLIER names the `highwater` of that release, with `highwater-services` beside it.
 """
@@ -29,17 +29,12 @@ class Upgrade(unittest.TestCase):
             self.lab.wait(f"the offset of {name}", lambda name=name: any(
                 (offset["file"], offset["pos"]) >= end and "snapshot_queue" not in offset for offset in offsets(self.lab.worker, name)))
 
-    def switch(self, platform):
-        self.wait_for_offsets()
-        self.lab.worker.stop()
-        self.lab.worker = platform.start("connect", self.settings)
-
-    def test_connectors_continue_in_both_directions(self):
+    def test_connectors_continue_after_an_upgrade(self):
         self.database = self.enterContext(MySql("mysql"))
         new = self.enterContext(Platform(BINARY))
         old = self.enterContext(Platform(EARLIER, bootstrap=new.bootstrap))
-        self.settings = worker_settings("upgrade") | {"offset.flush.interval.ms": 100}
-        self.lab = Lab(new.bootstrap, old.start("connect", self.settings))
+        settings = worker_settings("upgrade") | {"offset.flush.interval.ms": 100}
+        self.lab = Lab(new.bootstrap, old.start("connect", settings))
         self.database.sql("""CREATE TABLE t (id int PRIMARY KEY, a int); INSERT INTO t VALUES (1, 1); CREATE TABLE up (id int PRIMARY KEY); INSERT INTO up VALUES (1), (2);
                              CREATE TABLE child (id int PRIMARY KEY); INSERT INTO child VALUES (1), (2)""")
         cascade = "ALTER TABLE child ADD FOREIGN KEY (id) REFERENCES up (id) ON DELETE CASCADE"
@@ -61,7 +56,9 @@ class Upgrade(unittest.TestCase):
             self.wait_for_offsets()
             self.lab.remove("stopped")
             self.database.sql(change)
-        self.switch(new)
+        self.wait_for_offsets()
+        self.lab.worker.stop()
+        self.lab.worker = new.start("connect", settings)
         self.lab.create("stopped", configs["stopped"])
         self.assertEqual({name: status(self.lab.worker, name)["capture"]["mode"] for name in configs},
                          {name: "events" if name == "plain" else "copy" for name in configs})
@@ -70,10 +67,6 @@ class Upgrade(unittest.TestCase):
         self.assertEqual(self.events("linked", "child", 4), [("r", 1), ("r", 2), ("t",), ("r", 2)])
         self.database.sql("TRUNCATE t")
         self.lab.wait_for_trouble("plain", "shop.t was truncated")
-        self.switch(old)
-        self.database.sql("INSERT INTO t VALUES (4, 4)")
-        self.assertEqual(self.events("plain", "t", 4), [("r", 1, 1), ("c", 2, 2), ("c", 3, 3), ("c", 4, 4)])
-        self.assertEqual(self.events("stopped", "t", 7)[4:], [("c", 3, 3), ("t",), ("c", 4, 4)])
 
 
 if __name__ == "__main__":

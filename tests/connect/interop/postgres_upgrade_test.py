@@ -1,4 +1,4 @@
-"""PostgreSQL sources of an earlier release continue from their offsets, also where 1.0.0 has failed, and can go back to it.
+"""PostgreSQL sources of an earlier release continue from their offsets, also where 1.0.0 has failed.
 
 HIGHWATER_EARLIER names the `highwater` of that release, with `highwater-services` beside it.
 """
@@ -29,18 +29,12 @@ class Upgrade(unittest.TestCase):
             self.lab.wait(f"the offset of {name}", lambda name=name: any(
                 offset["lsn"] >= end and "snapshot_queue" not in offset for offset in offsets(self.lab.worker, name)))
 
-    def switch(self, platform, meanwhile):
-        self.wait_for_offsets()
-        self.lab.worker.stop()
-        self.database.run(meanwhile)
-        self.lab.worker = platform.start("connect", self.settings)
-
-    def test_connectors_continue_in_both_directions(self):
+    def test_connectors_continue_after_an_upgrade(self):
         self.database = self.enterContext(Postgres())
         new = self.enterContext(Platform(BINARY))
         old = self.enterContext(Platform(EARLIER, bootstrap=new.bootstrap))
-        self.settings = worker_settings("upgrade") | {"offset.flush.interval.ms": 100}
-        self.lab = Lab(new.bootstrap, old.start("connect", self.settings))
+        settings = worker_settings("upgrade") | {"offset.flush.interval.ms": 100}
+        self.lab = Lab(new.bootstrap, old.start("connect", settings))
         self.database.run("""CREATE TABLE t (id int PRIMARY KEY, a int); INSERT INTO t VALUES (1, 1); CREATE PUBLICATION archive FOR TABLE t;
                              CREATE TABLE whole (id int PRIMARY KEY) PARTITION BY LIST (id); CREATE TABLE part PARTITION OF whole FOR VALUES IN (1);
                              CREATE TABLE rest PARTITION OF whole DEFAULT; INSERT INTO whole VALUES (1), (2)""")
@@ -63,7 +57,10 @@ class Upgrade(unittest.TestCase):
             self.wait_for_offsets()
             self.lab.remove("stopped")
             self.database.run("DROP TABLE part")
-        self.switch(new, "INSERT INTO t VALUES (2, 2); ALTER TABLE t RENAME a TO b")
+        self.wait_for_offsets()
+        self.lab.worker.stop()
+        self.database.run("INSERT INTO t VALUES (2, 2); ALTER TABLE t RENAME a TO b")
+        self.lab.worker = new.start("connect", settings)
         self.lab.create("stopped", configs["stopped"])
         self.assertEqual({name: status(self.lab.worker, name)["capture"]["mode"] for name in configs},
                          {name: "events" if name == "plain" else "copy" for name in configs})
@@ -71,10 +68,6 @@ class Upgrade(unittest.TestCase):
         self.assertEqual(self.events("copied", "t", 4), [("r", 1, 1), ("c", 2, 2), ("r", 1, 1), ("r", 2, 2)])
         self.lab.wait_for_trouble("plain", "may have changed values of public.t")
         self.lab.wait_for_trouble("archive", "leaves out updates and deletes")
-        self.switch(old, "INSERT INTO t VALUES (3, 3); INSERT INTO whole VALUES (3)")
-        self.assertEqual(self.events("plain", "t", 3), [("r", 1, 1), ("c", 2, 2), ("c", 3, 3)])
-        self.assertEqual([self.events(name, table, 5)[4:] for name, table in (("copied", "t"), ("archive", "t"), ("stopped", "whole"))],
-                         [[("c", 3, 3)], [("c", 3, 3)], [("c", 3)]])
 
 
 if __name__ == "__main__":

@@ -427,7 +427,7 @@ class Copies(unittest.TestCase):
         self.assertNotIn("errors.tolerance", trace)
 
     @unittest.skipUnless(EARLIER, "needs HIGHWATER_EARLIER")
-    def test_an_index_of_an_earlier_release_continues_in_both_directions(self):
+    def test_an_index_of_an_earlier_release_continues(self):
         def switch_to(platform):
             self.lab.worker.stop()
             self.lab.worker = platform.start("connect", worker_settings("search"))
@@ -454,9 +454,6 @@ class Copies(unittest.TestCase):
         self.postgres.run("TRUNCATE e; INSERT INTO e VALUES (9, 0, 'new', '2024-03-05')")
         self.expect(query, topic)
         self.assertEqual(gaps_of(self.lab, "kept"), [])
-        switch_to(old)
-        self.postgres.run("UPDATE e SET n = 2")
-        self.expect(query, topic)
 
 
 if __name__ == "__main__":

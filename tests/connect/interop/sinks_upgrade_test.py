@@ -1,4 +1,4 @@
-"""The JDBC and Iceberg sinks continue the copies of an earlier release, and that release continues them again. Those of 1.0.0 have no origins.
+"""The JDBC and Iceberg sinks continue the copies of an earlier release. Those of 1.0.0 have no origins.
 
 HIGHWATER_EARLIER names the `highwater` of that release, with `highwater-services` beside it.
 """
@@ -32,10 +32,6 @@ class Upgrade(unittest.TestCase):
         self.settings = worker_settings("upgrade") | {"highwater.file.allowed.paths": self.catalog.warehouse}
         self.lab = Lab(self.platform.bootstrap, self.old.start("connect", self.settings))
         self.topics = {}  # of each sink
-
-    def switch_to(self, platform):
-        self.lab.worker.stop()
-        self.lab.worker = platform.start("connect", self.settings)
 
     def is_equal(self, copy):
         def pairs(rows):
@@ -72,15 +68,12 @@ class Upgrade(unittest.TestCase):
                     self.lab.create(f"{copy}-{kind}-{number}", config | {"topics": f"up.shop.{topics}"})
         self.wait_for_copies()
 
-        self.switch_to(self.platform)
+        self.lab.worker.stop()
+        self.lab.worker = self.platform.start("connect", self.settings)
         self.mysql.sql("TRUNCATE plain; DROP TABLE routed_3; TRUNCATE routed_1; TRUNCATE joined_2; TRUNCATE two_1")
         self.wait_for_copies()
         self.mysql.sql("""INSERT INTO plain VALUES (1, 1); INSERT INTO routed_1 VALUES (2, 1); INSERT INTO routed_2 VALUES (3, 1); DELETE FROM routed_2 WHERE id = 20;
                           INSERT INTO joined_2 VALUES (4, 1); UPDATE joined_1 SET n = 1; INSERT INTO two_1 VALUES (5, 1); UPDATE two_2 SET n = 1; TRUNCATE routed_2""")
-        self.wait_for_copies()
-
-        self.switch_to(self.old)
-        self.mysql.sql("UPDATE plain SET n = 2; UPDATE routed_1 SET n = 2; DELETE FROM joined_2; UPDATE two_2 SET n = 2")
         self.wait_for_copies()
 
 

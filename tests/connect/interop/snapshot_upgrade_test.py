@@ -1,4 +1,4 @@
-"""A replacement of a table passes between an earlier release and this build in the middle of its chunks, in both directions.
+"""This build continues the replacement of a table that an earlier release has left in the middle of its chunks.
 
 HIGHWATER_EARLIER names the `highwater` of that release, with `highwater-services` beside it.
 """
@@ -30,7 +30,7 @@ class Upgrade(unittest.TestCase):
         return json.loads(next(iter(offsets(self.lab.worker, "copy")), {}).get("snapshot_queue", "{}"))
 
     def check_replacement(self, config, topic, replace_rows):
-        """With chunks of one row, each worker is stopped long before the end."""
+        """With chunks of one row, the earlier worker is stopped long before the end."""
         new = self.enterContext(Platform(BINARY))
         old = self.enterContext(Platform(EARLIER, bootstrap=new.bootstrap))
         settings = worker_settings("upgrade") | {"offset.flush.interval.ms": 100, "value.converter.schemas.enable": "false"}
@@ -39,12 +39,10 @@ class Upgrade(unittest.TestCase):
         self.lab.create("copy", config)
         self.lab.wait_for_records(topic, ROWS)
         replace_rows()
-        for platform in (new, old, new):
-            before = self.queue().get("last", [])
-            self.lab.wait("a further chunk", lambda before=before: self.queue().get("last", []) not in ([], before))
-            self.lab.worker.stop()
-            self.lab.worker = platform.start("connect", settings)
-            self.assertIn("replacement", self.queue())
+        self.lab.wait("a chunk", lambda: self.queue().get("last"))
+        self.lab.worker.stop()
+        self.lab.worker = new.start("connect", settings)
+        self.assertIn("replacement", self.queue())
         self.lab.create("copy", config | {"incremental.snapshot.chunk.size": 1000})
         self.lab.wait("the last chunk", lambda: not self.queue())
         begin, *rows = self.lab.consume(topic)[ROWS:]

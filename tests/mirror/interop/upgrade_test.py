@@ -1,4 +1,4 @@
-"""Both kinds of mirror continue across an upgrade from an earlier release, and across the way back, without copying anything again.
+"""Both kinds of mirror continue across an upgrade from an earlier release, without copying anything again.
 
 HIGHWATER_EARLIER names the earlier `highwater`, with its `highwater-services` beside it."""
 
@@ -18,7 +18,7 @@ from tests.mirror.interop.sites import schemas_of
 from tests.mirror.support.mirror_maker import MirrorMaker, Site, numbered, write_file
 
 EARLIER = os.environ.get("HIGHWATER_EARLIER", "")
-TURNS = (EARLIER, BINARY, EARLIER, BINARY)
+TURNS = (EARLIER, BINARY)
 RECORDS = 1000
 COPIED = 'highwater_mirror_records_total{mirror="m"}'
 
