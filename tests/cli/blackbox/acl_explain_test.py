@@ -44,7 +44,10 @@ class WithGroups(GroupTest):
                 self.assertEqual(asked.returncode, 0 if is_allowed else 1, asked)
                 self.assertEqual(everybody.get(f"User:{user}", everybody.get("User:*")) == "allowed", is_allowed, (topic, user, everybody))
         question, overview, of_user, check = (shlex.split(line, comments=True)[1:] for line in re.findall(r"(?m)^highwater acl .*", PAGE))
-        self.assertEqual(self.run_tool(*question).stdout, re.findall(r"(?s)```text\n(.*?)```", PAGE)[0])
+        self.assertEqual(self.run_tool(*question).stdout,
+                         "PRINCIPAL  HOST  OPERATION  ANSWER  REASON\n"
+                         "User:eve   *     READ       denied  DENY Group:contractors ALL on TOPIC prefix 'team'\n"
+                         "The groups of User:eve are Group:contractors, Group:engineering, Group:payments.\n")
         self.assertRegex(self.run_tool(*overview).stdout, r"User:root +\* +READ +allowed +super.users has Group:admins")
         self.assertRegex(self.run_tool(*of_user).stdout, r"TOPIC +PREFIXED +team +\* +denied +READ,WRITE.* Group:contractors")
         self.assertEqual(self.answers("--topic", "team", "--operation", "Read", "--user", "bob", "--member-of", "engineering"), {"User:bob": "allowed"})

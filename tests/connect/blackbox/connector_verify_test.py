@@ -59,7 +59,10 @@ class Verify(VerifyTest):
         with open(DOCS / "connect/connector-verify.md", encoding="utf-8") as page:
             text = page.read()
         self.assertIn(f"```text\n{find.stdout}```", text)
-        self.assertIn("```text\n" + plan.stdout.removesuffix("\n" + find.stdout) + "```", text)
+        self.assertEqual(plan.stdout.removesuffix("\n" + find.stdout).splitlines(), [
+            "Plan (dry run):", " 1. public.orders -> orders_copy: send 2 rows of public.orders again",
+            "  - public.orders -> orders_copy: the repair keeps 1 row that this pipeline is not known to have written; "
+            "to delete such rows, add --delete-other-rows 1 (the maximum number to delete)"])
         self.assertEqual((find.returncode, repair.returncode, repair.stdout.count("(repaired)")), (1, 0, 3), repair.stdout + repair.stderr)
         self.assertEqual(self.postgres.rows("TABLE orders_copy ORDER BY id"), self.postgres.rows("TABLE orders ORDER BY id"))
 

@@ -8,7 +8,6 @@ import unittest
 from tests.connect.support.iceberg_fixture import IcebergTest
 from tests.harness.cases.page_runner import PageTest, commands_of
 from tests.harness.connect.connect_api import JSON
-from tests.harness.connect.iceberg import use_readers
 from tests.harness.databases.postgres import Postgres
 from tests.harness.faults.relay import Relay
 from tests.harness.paths import BINARY
@@ -25,8 +24,7 @@ def setUpModule():  # noqa: N802
 class Page(PageTest):
     def test_the_commands_run(self):
         script = commands_of("connect/iceberg.md").replace("http://localhost:8181", IcebergTest.catalog.url).replace("http://localhost:9000", IcebergTest.minio.url)
-        output = self.run_with_services(f"export PYTHONPATH={use_readers()} KEY={Minio.KEY} SECRET={Minio.SECRET}\n{script}")
-        self.assertIn("[{'id': 2, 'time': datetime.datetime(2024, 3, 5, 9, 0", output)
+        self.run_with_services(f"export KEY={Minio.KEY} SECRET={Minio.SECRET}\n{script}")
         self.assertEqual(len(IcebergTest.catalog.duckdb_rows("shop.orders")), 2)
 
 

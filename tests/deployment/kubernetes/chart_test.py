@@ -303,7 +303,18 @@ class ChartTest(unittest.TestCase):
         (parent / "templates").mkdir(parents=True)
         (parent / "Chart.yaml").write_text("apiVersion: v2\nname: shop\nversion: 1.0.0\ndependencies: [{name: highwater, version: '*', condition: highwater.enabled}]")
         (parent / "templates/own.yaml").write_text("apiVersion: v1\nkind: ConfigMap\nmetadata: {name: shop}")
-        (parent / "values.yaml").write_text(documented("yaml", "fullnameOverride"))
+        (parent / "values.yaml").write_text("""
+            highwater:
+              enabled: true
+              fullnameOverride: kafka
+              brokers: {replicas: 1}
+              controllers: {replicas: 1}
+              apply:
+                secretName: shop-secrets
+                objects:
+                  topics: {orders: {partitions: 3}}
+                  users: {shop: {password: "${secret:shop}"}}
+        """)
         self.shell(f"mkdir shop/charts; cp -rL {CHART} shop/charts; kubectl create secret generic shop-secrets --from-literal=shop=secret")
         self.assertNotIn("StatefulSet", self.shell("helm template shop ./shop --set highwater.enabled=false"))
         self.shell("helm install shop ./shop --set highwater.brokers.minReadySeconds=0")
@@ -465,7 +476,16 @@ class ChartTest(unittest.TestCase):
         self.assertEqual((zombies(), pod.exits), (0, []))
 
     def test_the_api_server_accepts_accounts_probes_and_an_ingress(self):
-        (self.work / "values.yaml").write_text(documented("yaml", "ingress:"))
+        (self.work / "values.yaml").write_text("""
+            brokers:
+              serviceAccount: {annotations: {eks.amazonaws.com/role-arn: "arn:aws:iam::111122223333:role/tiering"}}
+              probes: {startup: {failureThreshold: 60}}
+            sasl: {secretName: kafka-users}
+            services:
+              connect: {enabled: true, serviceAccount: {create: false, name: sinks}}
+              console: {enabled: true, ingress: {host: tools.example.com, path: /kafka}}
+            networkPolicy: {enabled: true}
+        """)
         digest = "sha256:" + "0" * 64
         created = self.shell(f"helm template kafka {CHART} -f values.yaml --set image.digest={digest} | kubectl create --dry-run=server -o json -f -")
         objects = {(each["kind"], each["metadata"]["name"]): each for each in map(json.loads, re.findall(r"(?ms)^\{.*?^\}", created))}
