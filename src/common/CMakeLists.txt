@@ -63,7 +63,7 @@ highwater_module(common/http/server PARSER
 highwater_module(common/object_store COLD
   DEPS common/foundation/crypto common/foundation/json common/http common/http/client common/io common/io/linux common/io/linux/identity
     common/io/linux/store
-  LIBRARIES PkgConfig::ABSL_TIME
+  LIBRARIES PkgConfig::ABSL_TIME PkgConfig::PUGIXML
   TEST_DEPS common/http/server)
 highwater_module(common/program COLD)
 highwater_module(common/program/daemon COLD LIBRARIES Threads::Threads PkgConfig::ABSL_SYMBOLIZE GENERATED ${version_source}
@@ -71,6 +71,6 @@ highwater_module(common/program/daemon COLD LIBRARIES Threads::Threads PkgConfig
 highwater_module(common/program/launcher COLD DEPS common/io/linux)
 
 target_include_directories(common_foundation_base PUBLIC ${CMAKE_SOURCE_DIR}/src ${CMAKE_BINARY_DIR}/generated ${CMAKE_SOURCE_DIR}/include)
-# Abseil's string functions serve every module. Only those that call them depend on the libraries.
-target_link_libraries(common_foundation_base PUBLIC PkgConfig::FMT ${ABSL_STRINGS_LINK_LIBRARIES})
+# Abseil's string functions and libunistring serve every module. Only those that call them depend on the libraries.
+target_link_libraries(common_foundation_base PUBLIC PkgConfig::FMT ${ABSL_STRINGS_LINK_LIBRARIES} ${UNISTRING})
 add_dependencies(common_program_daemon version)

@@ -1,5 +1,8 @@
 #include "common/http/message.h"
 
+#include <absl/strings/ascii.h>
+#include <absl/strings/match.h>
+
 #include <algorithm>
 #include <utility>
 
@@ -9,8 +12,6 @@
 
 namespace highwater::http {
 namespace {
-
-constexpr char lower_letter(char c) { return c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c; }
 
 std::string_view trim_blanks(std::string_view text) {
   text.remove_prefix(std::min(text.find_first_not_of(" \t"), text.size()));
@@ -37,14 +38,10 @@ std::pair<double, int> preference(std::string_view accept, std::string_view offe
 }  // namespace
 
 bool equals_ignoring_case(std::string_view left, std::string_view right) {
-  return left.size() == right.size() && std::ranges::equal(left, right, {}, lower_letter, lower_letter);
+  return absl::EqualsIgnoreCase({left.data(), left.size()}, {right.data(), right.size()});
 }
 
-std::string to_lower(std::string_view text) {
-  std::string lower(text);
-  for (char& c : lower) c = lower_letter(c);
-  return lower;
-}
+std::string to_lower(std::string_view text) { return absl::AsciiStrToLower({text.data(), text.size()}); }
 
 std::vector<std::string_view> split_list(std::string_view text, char separator) {
   std::vector<std::string_view> elements;

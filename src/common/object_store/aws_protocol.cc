@@ -8,6 +8,7 @@
 #include <algorithm>
 
 #include "common/foundation/crypto/secrets.h"
+#include "common/object_store/xml.h"
 
 namespace highwater::object_store {
 namespace {

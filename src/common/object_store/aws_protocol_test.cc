@@ -12,10 +12,7 @@ TEST_CASE("the signature equals that of the listing example in the S3 API refere
   CHECK(headers.back().value.ends_with("=34b48302e7b5fa45bde8084f4b7868a86f0a534bc59db6670ed5711ef69dc6f7"));
 }
 
-TEST_CASE("keys keep only their slashes, and XML text is decoded once") {
-  CHECK(encode_key("a b/c+1%2F?") == "a%20b/c%2B1%252F%3F");
-  CHECK(xml_texts("<Key>a&amp;lt;</Key><KeyCount>2</KeyCount><Key>b", "Key") == std::vector<std::string>{"a&lt;", "b"});
-}
+TEST_CASE("keys keep only their slashes") { CHECK(encode_key("a b/c+1%2F?") == "a%20b/c%2B1%252F%3F"); }
 
 TEST_CASE("each partition has its own domains") {
   CHECK(aws_endpoint("s3", "eusc-de-east-1", {}) == "https://s3.eusc-de-east-1.amazonaws.eu");

@@ -1,6 +1,5 @@
 #include "common/object_store/azure.h"
 
-#include <absl/strings/str_split.h>
 #include <absl/time/time.h>
 #include <fmt/core.h>
 
@@ -16,6 +15,7 @@
 #include "common/foundation/crypto/base64.h"
 #include "common/object_store/http_store.h"
 #include "common/object_store/renewing_cache.h"
+#include "common/object_store/xml.h"
 
 namespace highwater::object_store {
 namespace {
@@ -34,15 +34,16 @@ std::string block_id(const std::string& upload, std::size_t number) {
 }
 
 StoreResult<Page> parse_page(const std::string& xml, const std::string& prefix) {
-  constexpr std::string_view encoded_name = R"(<Name Encoded="true">)";
-  Page page{.token = xml_text(xml, "NextMarker")};
-  const std::vector<std::string> blobs = absl::StrSplit(xml, "<Blob>");
-  for (const std::string& blob : std::span(blobs).subspan(1)) {
+  pugi::xml_document document;
+  const bool is_well_formed = parse_xml(xml, document);
+  const pugi::xml_node blobs = document.child("EnumerationResults").child("Blobs");
+  if (!is_well_formed || !blobs) return about(prefix, {.text = "Azure's blob listing is not well-formed"});
+  Page page{.token = xml_text(document, "NextMarker")};
+  for (const pugi::xml_node blob : blobs.children("Blob")) {
     // An account with a hierarchical namespace lists its folders.
     if (xml_text(blob, "ResourceType") == "directory") continue;
-    std::string name = xml_text(blob, "Name");
-    if (const std::size_t at = blob.find(encoded_name); at != std::string::npos)
-      name = http::unescape(xml_text("<Name>" + blob.substr(at + encoded_name.size()), "Name")).value_or("");
+    std::string name = blob.child_value("Name");
+    if (blob.child("Name").attribute("Encoded").as_bool()) name = http::unescape(name).value_or("");
     const auto size = whole_number<std::uint64_t>(xml_text(blob, "Content-Length"));
     if (name.empty() || !size)
       return about(prefix, {.text = "an entry in Azure's blob listing has no name or no size"});

@@ -14,6 +14,7 @@
 #include "common/http/url.h"
 #include "common/io/linux/identity/local_sources.h"
 #include "common/object_store/profiles.h"
+#include "common/object_store/xml.h"
 
 namespace highwater::object_store {
 namespace {

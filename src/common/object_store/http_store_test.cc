@@ -66,10 +66,10 @@ std::string s3_page(const Keys& keys, std::string_view rest) {
 }
 
 std::string azure_page(const Keys& keys, std::string_view marker) {
-  std::string xml = "<EnumerationResults>";
+  std::string xml = "<EnumerationResults><Blobs>";
   for (const std::string& key : keys)
     xml += fmt::format("<Blob><Name>{}</Name><Content-Length>1</Content-Length></Blob>", key);
-  return fmt::format("{}<NextMarker>{}</NextMarker></EnumerationResults>", xml, marker);
+  return fmt::format("{}</Blobs><NextMarker>{}</NextMarker></EnumerationResults>", xml, marker);
 }
 
 Keys full_page(std::string_view prefix) {
@@ -91,6 +91,22 @@ TEST_CASE_FIXTURE(Scripted, "a listing goes on after empty pages, and has only k
   respond(200, s3_page({}, "<IsTruncated>true</IsTruncated><NextContinuationToken>1</NextContinuationToken>"));
   respond(200, s3_page({"a&#xA;&#228;", "b"}, ""));
   CHECK(s3()->list("a", "").value().keys == Keys{"a\n\xc3\xa4"});
+}
+
+TEST_CASE_FIXTURE(Scripted, "a listing that is not well-formed fails, and does not end early") {
+  respond(200, s3_page({"a", "b<", "c"}, ""));
+  CHECK(!s3()->list("", ""));
+  respond(200, azure_page({"a", "b<", "c"}, ""));
+  CHECK(!azure()->list("", ""));
+}
+
+TEST_CASE_FIXTURE(Scripted, "a listing of Azure has encoded names, and no folders") {
+  respond(200,
+          "\xEF\xBB\xBF<?xml version='1.0' encoding='utf-8'?><EnumerationResults ContainerName='c'><Blobs>"
+          "<Blob><Name>a</Name><Properties><ResourceType>directory</ResourceType></Properties></Blob>"
+          "<Blob><Name Encoded='true'>a/%01</Name><Properties><Content-Length>1</Content-Length></Properties></Blob>"
+          "</Blobs><NextMarker /></EnumerationResults>");
+  CHECK(azure()->list("", "").value().keys == Keys{"a/\x01"});
 }
 
 TEST_CASE_FIXTURE(Scripted, "a listing that cannot be continued after a key fails") {
@@ -164,11 +180,11 @@ TEST_CASE_FIXTURE(Scripted, "a listing shows the objects whose storage class can
       200,
       "<ListBucketResult><Contents><Key>a</Key><Size>1</Size><StorageClass>GLACIER_IR</StorageClass></Contents>"
       "<Contents><StorageClass>DEEP_ARCHIVE</StorageClass><Key>b</Key><Size>1</Size></Contents></ListBucketResult>");
-  respond(
-      200,
-      "<EnumerationResults><Blob><Name>a</Name><Content-Length>1</Content-Length><AccessTier>Cold</AccessTier></Blob>"
-      "<Blob><Name>b</Name><Content-Length>1</Content-Length><AccessTier>Archive</AccessTier></Blob>"
-      "</EnumerationResults>");
+  respond(200,
+          "<EnumerationResults><Blobs>"
+          "<Blob><Name>a</Name><Content-Length>1</Content-Length><AccessTier>Cold</AccessTier></Blob>"
+          "<Blob><Name>b</Name><Content-Length>1</Content-Length><AccessTier>Archive</AccessTier></Blob>"
+          "</Blobs></EnumerationResults>");
   for (const auto& store : {s3(), azure()}) CHECK(store->list("", "").value().archived == std::set<std::string>{"b"});
 }
 

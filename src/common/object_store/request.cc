@@ -6,9 +6,7 @@
 #include <openssl/evp.h>
 
 #include <algorithm>
-#include <charconv>
 #include <cstdint>
-#include <optional>
 #include <utility>
 
 #include "common/foundation/base/utf8.h"
@@ -17,39 +15,6 @@
 #include "common/http/url.h"
 
 namespace highwater::object_store {
-namespace {
-
-// `name` is what stands between & and ;.
-std::optional<std::uint32_t> referenced_character(std::string_view name) {
-  constexpr std::pair<std::string_view, std::uint32_t> named[] = {
-      {"lt", '<'}, {"gt", '>'}, {"quot", '"'}, {"apos", '\''}, {"amp", '&'}};
-  for (const auto& [known, character] : named)
-    if (name == known) return character;
-  if (!name.starts_with('#')) return std::nullopt;
-  const bool is_hexadecimal = name.starts_with("#x");
-  name.remove_prefix(is_hexadecimal ? 2 : 1);
-  std::uint32_t point = 0;
-  const char* end = name.data() + name.size();
-  const bool is_number = std::from_chars(name.data(), end, point, is_hexadecimal ? 16 : 10).ptr == end;
-  const bool is_character = point > 0 && point <= 0x10ffff && (point < 0xd800 || point > 0xdfff);
-  return is_number && is_character ? std::optional(point) : std::nullopt;
-}
-
-std::string decode_xml(std::string_view text) {
-  constexpr std::size_t name_bytes_max = 12;
-  std::string decoded;
-  for (std::size_t at = text.find('&'); at != std::string_view::npos; at = text.find('&')) {
-    decoded += text.substr(0, at);
-    text.remove_prefix(at + 1);
-    const std::size_t end = text.substr(0, name_bytes_max).find(';');
-    const auto character = end == std::string_view::npos ? std::nullopt : referenced_character(text.substr(0, end));
-    append_utf8(decoded, character.value_or('&'));
-    if (character) text.remove_prefix(end + 1);
-  }
-  return decoded.append(text);
-}
-
-}  // namespace
 
 std::string encode_key(std::string_view key) { return absl::StrReplaceAll(http::escape(key), {{"%2F", "/"}}); }
 
@@ -76,21 +41,6 @@ std::string content_md5(std::string_view bytes) {
 Parameters with_md5(Parameters headers, std::string_view body) {
   if (std::string digest = content_md5(body); !digest.empty()) headers["content-md5"] = std::move(digest);
   return headers;
-}
-
-std::vector<std::string> xml_texts(std::string_view xml, std::string_view name) {
-  const std::string tag = fmt::format("<{}>", name);
-  std::vector<std::string> texts;
-  for (std::size_t at = xml.find(tag); at != std::string_view::npos; at = xml.find(tag, at)) {
-    at += tag.size();
-    texts.push_back(decode_xml(xml.substr(at, xml.find('<', at) - at)));
-  }
-  return texts;
-}
-
-std::string xml_text(std::string_view xml, std::string_view name) {
-  const auto texts = xml_texts(xml, name);
-  return texts.empty() ? "" : texts.front();
 }
 
 Error error_of(std::string_view server, const http::Response& response, const std::string& code,

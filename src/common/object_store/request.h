@@ -1,4 +1,4 @@
-// What the protocols of S3, Google Cloud Storage and Azure share: requests, encodings, XML and errors.
+// What the protocols of S3, Google Cloud Storage and Azure share: requests, encodings and errors.
 #pragma once
 
 #include <map>
@@ -30,11 +30,6 @@ std::string without_final_slashes(std::string_view url);
 std::string content_md5(std::string_view bytes);
 // `headers` with Content-MD5, if there is one.
 Parameters with_md5(Parameters headers, std::string_view body);
-
-// The decoded text of the elements with that name, which have neither attributes nor children.
-std::vector<std::string> xml_texts(std::string_view xml, std::string_view name);
-// The first, or empty.
-std::string xml_text(std::string_view xml, std::string_view name);
 
 // Transient or failed, by the status alone.
 Error error_of(std::string_view server, const http::Response& response, const std::string& code,

@@ -1,6 +1,5 @@
 #include "common/object_store/s3.h"
 
-#include <absl/strings/str_split.h>
 #include <fmt/core.h>
 
 #include <utility>
@@ -12,6 +11,7 @@
 #include "common/foundation/crypto/base64.h"
 #include "common/http/url.h"
 #include "common/object_store/http_store.h"
+#include "common/object_store/xml.h"
 
 namespace highwater::object_store {
 namespace {
@@ -72,11 +72,12 @@ class Bucket final : public HttpStore {
     // Where this is not permitted or not implemented, unfinished uploads are left to the bucket's lifecycle rules.
     if (!response.ok() && aws_error("S3", response).is_retriable())
       return refusal(response, key, "s3:ListBucketMultipartUploads");
-    const std::vector<std::string> keys = xml_texts(response.body, "Key");
-    const std::vector<std::string> uploads = xml_texts(response.body, "UploadId");
-    for (std::size_t i = 0; i < uploads.size() && keys.size() == uploads.size(); ++i) {
-      if (keys[i] != key) continue;
-      if (auto aborted = abort_upload(key, uploads[i]); !aborted && aborted.error().is_retriable()) return aborted;
+    pugi::xml_document document;
+    parse_xml(response.body, document);
+    for (const pugi::xml_node upload : document.document_element().children("Upload")) {
+      if (upload.child_value("Key") != key) continue;
+      auto aborted = abort_upload(key, upload.child_value("UploadId"));
+      if (!aborted && aborted.error().is_retriable()) return aborted;
     }
     return {};
   }
@@ -172,21 +173,22 @@ class Bucket final : public HttpStore {
     if (!cursor.token.empty()) request.query["continuation-token"] = cursor.token;
     HW_ASSIGN(const http::Response response, send(request, {.expected = end}));
     if (!response.ok() || !response.body.contains(end)) return refusal(response, prefix, "s3:ListBucket");
-    const std::vector<std::string> sizes = xml_texts(response.body, "Size");
-    Page page{.token = xml_text(response.body, "NextContinuationToken")};
-    if (page.token.empty() && xml_text(response.body, "IsTruncated") == "true")
+    pugi::xml_document document;
+    const bool is_well_formed = parse_xml(response.body, document);
+    const pugi::xml_node listing = document.child("ListBucketResult");
+    if (!is_well_formed || !listing) return about(prefix, {.text = "the S3 object listing is not well-formed"});
+    Page page{.token = listing.child_value("NextContinuationToken")};
+    if (page.token.empty() && listing.child("IsTruncated").text().as_bool())
       return about(prefix,
                    {.text = "the listing is truncated and cannot be continued; the server must support ListObjectsV2"});
-    for (std::string& key : xml_texts(response.body, "Key")) {
-      const std::size_t index = page.objects.size();
-      const auto size = index < sizes.size() ? whole_number<std::uint64_t>(sizes[index]) : std::nullopt;
-      if (!size) return about(prefix, {.text = "an entry in the S3 object listing has no size"});
+    for (const pugi::xml_node entry : listing.children("Contents")) {
+      std::string key = entry.child_value("Key");
+      const auto size = whole_number<std::uint64_t>(entry.child_value("Size"));
+      if (key.empty() || !size)
+        return about(prefix, {.text = "an entry in the S3 object listing has no key or no size"});
+      const std::string_view storage_class = entry.child_value("StorageClass");
+      if (storage_class == "GLACIER" || storage_class == "DEEP_ARCHIVE") page.archived.insert(key);
       page.objects.emplace_back(std::move(key), *size);
-    }
-    for (const absl::string_view part : absl::StrSplit(response.body, "<Contents>")) {
-      const std::string_view entry(part.data(), part.size());
-      const std::string storage_class = xml_text(entry, "StorageClass");
-      if (storage_class == "GLACIER" || storage_class == "DEEP_ARCHIVE") page.archived.insert(xml_text(entry, "Key"));
     }
     return page;
   }

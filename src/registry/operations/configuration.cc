@@ -1,9 +1,9 @@
 #include "registry/operations/configuration.h"
 
+#include <absl/strings/ascii.h>
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <cctype>
 
 #include "registry/operations/evolution.h"
 #include "registry/state/contract.h"
@@ -16,24 +16,19 @@ constexpr std::size_t small_config_bytes = 512;
 
 bool is_context(std::string_view scope) { return SubjectName::parse(scope).name.empty(); }
 
-std::string upper_case(std::string text) {
-  for (char& letter : text) letter = static_cast<char>(std::toupper(static_cast<unsigned char>(letter)));
-  return text;
-}
-
 // Null for a key without meaning here, such as aliasForDeks, which belongs to the key registry.
 Outcome<Json> read_setting(std::string_view key, const Json& value) {
   const auto needs = [&](std::string_view what) {
     return refuse(Code::invalid_config, fmt::format("{} must be {}", key, what));
   };
   if (key == "compatibility" || key == "compatibilityLevel") {
-    const std::string level = upper_case(value.text());
+    const std::string level = absl::AsciiStrToUpper(value.text());
     if (std::ranges::find(compatibility_levels, level) != compatibility_levels.end()) return Json(level);
     return refuse(Code::invalid_config, fmt::format("Invalid compatibility level. Valid values are {}",
                                                     fmt::join(compatibility_levels, ", ")));
   }
   if (key == "compatibilityPolicy") {
-    const std::string policy = upper_case(value.text());
+    const std::string policy = absl::AsciiStrToUpper(value.text());
     return policy == "STRICT" || policy == "LENIENT" ? Outcome<Json>(policy) : needs("STRICT or LENIENT");
   }
   if (key == "normalize" || key == "validateFields" || key == "validateRules" || key == "validateNewSchemas")
@@ -134,7 +129,7 @@ Outcome<Change> update_mode(const State& state, const std::string& scope, const 
     if (state.modes().contains(scope)) state.append_tombstones(scope_key("MODE", scope), change.records);
     return change;
   }
-  const std::string mode = upper_case(body["mode"].text());
+  const std::string mode = absl::AsciiStrToUpper(body["mode"].text());
   if (std::ranges::find(known_modes, mode) == known_modes.end())
     return refuse(Code::invalid_mode, fmt::format("Invalid mode. Valid values are {}", fmt::join(known_modes, ", ")));
   if (mode == "FORWARD" && !scope.empty() && scope != global_scope)

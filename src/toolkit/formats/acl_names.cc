@@ -1,5 +1,7 @@
 #include "toolkit/formats/acl_names.h"
 
+#include <absl/strings/ascii.h>
+
 #include <algorithm>
 #include <string>
 
@@ -10,12 +12,7 @@ namespace {
 
 using namespace api::acl_names;
 
-std::string upper_case(std::string_view text) {
-  std::string result(text);
-  std::ranges::transform(result, result.begin(),
-                         [](char c) { return c >= 'a' && c <= 'z' ? static_cast<char>(c - 'a' + 'A') : c; });
-  return result;
-}
+std::string upper_case(std::string_view text) { return absl::AsciiStrToUpper({text.data(), text.size()}); }
 
 }  // namespace
 

@@ -1,5 +1,6 @@
 #include "toolkit/records/record_text.h"
 
+#include <absl/strings/escaping.h>
 #include <fmt/core.h>
 
 #include <algorithm>
@@ -26,14 +27,10 @@ constexpr std::size_t schema_prefix_bytes = 5;
 constexpr std::size_t preview_headers_max = 16;
 
 FieldText hex_field(std::string_view bytes, std::string problem = {}) {
-  constexpr std::string_view digits = "0123456789abcdef";
-  FieldText field{.format = "hex", .bytes = bytes.size(), .problem = std::move(problem)};
-  field.text.reserve(2 * bytes.size());
-  for (const char c : bytes) {
-    field.text += digits[static_cast<unsigned char>(c) >> 4];
-    field.text += digits[c & 15];
-  }
-  return field;
+  return {.format = "hex",
+          .text = absl::BytesToHexString({bytes.data(), bytes.size()}),
+          .bytes = bytes.size(),
+          .problem = std::move(problem)};
 }
 
 FieldText json_field(std::string_view bytes, std::string format, std::string_view title, Result<std::string> json) {

@@ -205,7 +205,8 @@ class Sinks(unittest.TestCase):
 
     def test_s3_assumes_its_role_again_when_the_token_has_expired(self):
         bucket = Bucket()
-        sts = self.mock(lambda _: (200, f"<AccessKeyId>role</AccessKeyId><SecretAccessKey>s</SecretAccessKey><SessionToken>{len(sts.requests)}<"))
+        sts = self.mock(lambda _: (200, "<AccessKeyId>role</AccessKeyId><SecretAccessKey>s</SecretAccessKey>"
+                                        f"<SessionToken>{len(sts.requests)}</SessionToken>"))
         server = self.mock(bucket, ("partNumber", s3_error(400, "ExpiredToken")))
         self.feed("assumed", s3(server.url) | {"s3.credentials.provider.class": "AwsAssumeRoleCredentialsProvider", "highwater.sts.url": sts.url,
                                                "s3.credentials.provider.sts.role.arn": "arn"}, numbered(2))

@@ -113,7 +113,8 @@ class Bucket:
             self.files[key], self.metadata[key] = b"".join(parts.values()), self.metadata.get(int(query["uploadId"]), {})
             return 200, "<CompleteMultipartUploadResult/>"
         if "prefix" in query:
-            found = (f"<Key>{name}</Key><Size>{len(body)}</Size>" for name, body in dict(self.files).items() if name.startswith(query["prefix"]))
+            found = (f"<Contents><Key>{name}</Key><Size>{len(body)}</Size></Contents>"
+                     for name, body in dict(self.files).items() if name.startswith(query["prefix"]))
             return 200, f"<ListBucketResult>{''.join(found)}</ListBucketResult>"
         if request.method == "PUT":
             if key in self.files and "If-None-Match" in request.headers:

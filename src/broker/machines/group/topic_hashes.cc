@@ -7,7 +7,7 @@
 #include <string_view>
 #include <vector>
 
-#include "common/foundation/base/utf8.h"
+#include "common/foundation/base/unicode.h"
 
 namespace highwater::group {
 
@@ -23,21 +23,9 @@ void put(std::string& bytes, Number number) {
 }
 
 std::int32_t put_units(std::string& bytes, std::string_view text) {
-  std::int32_t units = 0;
-  while (!text.empty()) {
-    const auto point = first_code_point(text);
-    const std::uint32_t value = point ? point->value : 0xFFFD;
-    if (value > 0xFFFF) {
-      put(bytes, static_cast<std::uint16_t>(0xD800 + ((value - 0x10000) >> 10)));
-      put(bytes, static_cast<std::uint16_t>(0xDC00 + ((value - 0x10000) & 0x3FF)));
-      units += 2;
-    } else {
-      put(bytes, static_cast<std::uint16_t>(value));
-      ++units;
-    }
-    text.remove_prefix(point ? point->bytes : 1);
-  }
-  return units;
+  const std::u16string units = unicode::to_utf16(text);
+  for (const char16_t unit : units) put(bytes, unit);
+  return static_cast<std::int32_t>(units.size());
 }
 
 void put_text(std::string& bytes, std::string_view text) { put(bytes, put_units(bytes, text)); }

@@ -12,6 +12,8 @@ TEST_CASE("uuid text is kafkas base64url of 22 characters") {
   CHECK(Uuid::from_text("AAAAAAAAAAAAAAAAAAAAAQ") == metadata_topic_id);
   const Uuid id = Uuid::from_halves(0x0123456789abcdef, 0xfedcba9876543210);
   CHECK(Uuid::from_text(id.to_text()) == id);
+  CHECK(Uuid::from_text("AAAAAAAAAAAAAAAAAAAAAR") == metadata_topic_id);  // Java ignores the last four bits
+  CHECK_FALSE(Uuid::from_text("AAAAAAAAAAAAAAAAAAAA  ").has_value());
   CHECK_FALSE(Uuid::from_text("short").has_value());
   CHECK_FALSE(Uuid::from_text("AAAAAAAAAAAAAAAAAAAA+Q").has_value());
 }

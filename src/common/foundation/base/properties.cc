@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "common/foundation/base/saved_text.h"
+#include "common/foundation/base/unicode.h"
 #include "common/foundation/base/utf8.h"
 
 namespace highwater {
@@ -206,12 +207,9 @@ class Parser {
   int line_ = 1;
 };
 
-void append_unit(std::string& out, std::uint32_t unit) { fmt::format_to(std::back_inserter(out), "\\u{:04X}", unit); }
-
-void append_escaped_point(std::string& out, std::uint32_t point) {
-  if (point < 0x10000) return append_unit(out, point);
-  append_unit(out, 0xD800 + ((point - 0x10000) >> 10));
-  append_unit(out, 0xDC00 + ((point - 0x10000) & 0x3FF));
+void append_escaped_point(std::string& out, std::string_view character) {
+  for (const std::uint32_t unit : unicode::to_utf16(character))
+    fmt::format_to(std::back_inserter(out), "\\u{:04X}", unit);
 }
 
 // Everything that could mean something is escaped, and whatever the encodings have differently.
@@ -222,13 +220,14 @@ void append_escaped(std::string& out, std::string_view text) {
   while (!text.empty()) {
     const char c = text.front();
     const auto point = first_code_point(text);
-    text.remove_prefix(point ? point->bytes : 1);
+    const std::string_view character = text.substr(0, point ? point->bytes : 1);
+    text.remove_prefix(character.size());
     if (!point) {
       out += '?';
       continue;
     }
     if (point->bytes > 1 || (point->value < ' ' && !controls.contains(c))) {
-      append_escaped_point(out, point->value);
+      append_escaped_point(out, character);
       continue;
     }
     const auto control = controls.find(c);

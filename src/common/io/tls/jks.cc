@@ -4,7 +4,7 @@
 #include <openssl/x509.h>
 
 #include "common/foundation/base/bytes.h"
-#include "common/foundation/base/utf8.h"
+#include "common/foundation/base/unicode.h"
 #include "common/io/tls/store_formats.h"
 
 namespace highwater::io::tls {
@@ -48,13 +48,7 @@ struct JksEntry {
 
 std::string utf16_big_endian(std::string_view text) {
   std::string out;
-  const auto append = [&out](std::uint32_t unit) { out += {static_cast<char>(unit >> 8), static_cast<char>(unit)}; };
-  while (!text.empty()) {
-    const CodePoint point = first_code_point(text).value_or(CodePoint{0xFFFD, 1});
-    text.remove_prefix(point.bytes);
-    if (point.value > 0xFFFF) append(0xD800 + ((point.value - 0x10000) >> 10));
-    append(point.value > 0xFFFF ? 0xDC00 + (point.value & 0x3FF) : point.value);
-  }
+  for (const char16_t unit : unicode::to_utf16(text)) out += {static_cast<char>(unit >> 8), static_cast<char>(unit)};
   return out;
 }
 

@@ -2,13 +2,10 @@
 
 #include <fmt/core.h>
 
-#include <clocale>
-#include <cwctype>
 #include <utility>
 
 #include "common/foundation/base/text.h"
-#include "common/foundation/base/utf8.h"
-#include "common/io/tls/openssl.h"
+#include "common/foundation/base/unicode.h"
 #include "common/io/tls/settings.h"
 
 namespace highwater::io::tls {
@@ -74,21 +71,7 @@ Result<PrincipalMapper> PrincipalMapper::parse(std::string_view rules) {
 
 std::string PrincipalMapper::convert(std::string_view name, LetterCase letter_case) {
   if (letter_case == LetterCase::keep) return std::string(name);
-  auto locale = owned(::newlocale(LC_CTYPE_MASK, "C.UTF-8", nullptr), ::freelocale);
-  if (locale == nullptr) locale.reset(::newlocale(LC_CTYPE_MASK, "C", nullptr));
-  const bool lower = letter_case == LetterCase::lower;
-  std::string converted;
-  while (!name.empty()) {
-    const CodePoint point = first_code_point(name).value_or(CodePoint{0xFFFD, 1});
-    name.remove_prefix(point.bytes);
-    // Java expands these two. The C library would turn the dotted capital I into a plain i: another user's name.
-    if (point.value == (lower ? U'\u0130' : U'\u00DF')) {
-      converted += lower ? "i\u0307" : "SS";
-    } else {
-      append_utf8(converted, lower ? ::towlower_l(point.value, locale.get()) : ::towupper_l(point.value, locale.get()));
-    }
-  }
-  return converted;
+  return letter_case == LetterCase::lower ? unicode::to_lower(name) : unicode::to_upper(name);
 }
 
 Result<std::string> PrincipalMapper::user_name(std::string_view subject) const {

@@ -15,6 +15,7 @@ TEST_CASE("the first rule that matches the whole subject names the user") {
   const char* rules = " RULE:^CN=(.*?),OU=apps$/$1/L ,, RULE:CN=(\\w{1,3}),O=(.*)/$1@$2/U,\nDEFAULT,";
   CHECK(mapped(rules, "CN=MÜLLER,OU=apps") == "müller");
   CHECK(mapped(rules, "CN=ADMİN,OU=apps") == "admi\u0307n");
+  CHECK(mapped(rules, "CN=ΟΔΟΣ,OU=apps") == "οδος");
   CHECK(mapped(rules, "CN=bob,O=Straße") == "BOB@STRASSE");
   CHECK(mapped(rules, "UID=1,CN=bob,O=x") == "UID=1,CN=bob,O=x");
   CHECK(mapped("RULE:CN=a/b/", "CN=ab") == "(refused)");

@@ -1,5 +1,7 @@
 #include "common/machines/configs/alter_op.h"
 
+#include <absl/strings/str_split.h>
+
 #include <algorithm>
 #include <map>
 #include <set>
@@ -36,12 +38,7 @@ std::string_view alter_op_name(AlterOp op) {
 }
 
 std::vector<std::string> split_at_commas(std::string_view text) {
-  std::vector<std::string> items;
-  for (std::size_t begin = 0; begin <= text.size();) {
-    const std::size_t comma = std::min(text.find(',', begin), text.size());
-    items.emplace_back(text.substr(begin, comma - begin));
-    begin = comma + 1;
-  }
+  std::vector<std::string> items = absl::StrSplit(absl::string_view(text.data(), text.size()), ',');
   if (items.size() == 1) return items;
   while (!items.empty() && items.back().empty()) items.pop_back();
   return items;

@@ -5,6 +5,7 @@
 #include <limits>
 
 #include "common/machines/configs/config_table.h"
+#include "common/machines/configs/endpoints.h"
 #include "common/machines/configs/special_values.h"
 #include "common/machines/configs/values.h"
 
@@ -76,13 +77,6 @@ std::vector<std::string> alternatives(std::string_view allowed) {
   return all;
 }
 
-std::string upper(std::string_view text) {
-  std::string result(text);
-  for (char& c : result)
-    if (c >= 'a' && c <= 'z') c = static_cast<char>(c - 'a' + 'A');
-  return result;
-}
-
 // `allowed` of a text: "+" is not empty, "a|b" one of these, "~A|B" one of these in any case.
 Result<void> check_text(const ConfigKey& key, std::string_view text, std::string_view item) {
   if (key.allowed == "+") {
@@ -93,7 +87,7 @@ Result<void> check_text(const ConfigKey& key, std::string_view text, std::string
   if (key.allowed == offset_reset) return check_offset_reset(key, text);
   const bool any_case = key.allowed.front() == '~';
   const auto all = alternatives(any_case ? key.allowed.substr(1) : key.allowed);
-  if (std::ranges::find(all, any_case ? upper(item) : std::string(item)) != all.end()) return {};
+  if (std::ranges::find(all, any_case ? upper_case(item) : std::string(item)) != all.end()) return {};
   return invalid(key, text, fmt::format("String must be one of: {}", fmt::join(all, ", ")));
 }
 

@@ -1,5 +1,6 @@
 #include "common/machines/configs/endpoints.h"
 
+#include <absl/strings/ascii.h>
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -88,12 +89,7 @@ std::string_view security_protocol_name(SecurityProtocol protocol) {
   return "?";
 }
 
-std::string upper_case(std::string_view text) {
-  std::string result(text);
-  for (char& c : result)
-    if (c >= 'a' && c <= 'z') c = static_cast<char>(c - 'a' + 'A');
-  return result;
-}
+std::string upper_case(std::string_view text) { return absl::AsciiStrToUpper({text.data(), text.size()}); }
 
 Result<ProtocolMap> security_protocols(const ConfigReader& config) {
   constexpr std::string_view key = "listener.security.protocol.map";

@@ -5,37 +5,15 @@
 #include <cstdint>
 #include <utility>
 
-#include "common/foundation/base/utf8.h"
+#include "common/foundation/base/unicode.h"
 
 namespace highwater::configs {
 namespace {
 
-// Java counts and hashes UTF-16 units.
-class Utf16Hash {
- public:
-  void add(std::uint32_t code_point) {
-    if (code_point < 0x10000) return unit(code_point);
-    unit(0xD800 + ((code_point - 0x10000) >> 10));
-    unit(0xDC00 + ((code_point - 0x10000) & 0x3FF));
-  }
-  std::uint32_t value() const { return value_; }
-
- private:
-  void unit(std::uint32_t unit) { value_ = 31 * value_ + unit; }
-
-  std::uint32_t value_ = 0;
-};
-
-constexpr CodePoint replacement{0xFFFD, 1};  // Java's, for a byte that is not UTF-8
-
 std::uint32_t java_hash(std::string_view text) {
-  Utf16Hash hash;
-  while (!text.empty()) {
-    const CodePoint point = first_code_point(text).value_or(replacement);
-    hash.add(point.value);
-    text.remove_prefix(point.bytes);
-  }
-  return hash.value();
+  std::uint32_t hash = 0;
+  for (const char16_t unit : unicode::to_utf16(text)) hash = 31 * hash + unit;
+  return hash;
 }
 
 }  // namespace

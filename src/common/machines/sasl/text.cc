@@ -1,5 +1,7 @@
 #include "common/machines/sasl/text.h"
 
+#include <absl/strings/ascii.h>
+
 #include "common/foundation/base/utf8.h"
 
 namespace highwater::sasl {
@@ -28,19 +30,9 @@ std::string_view trimmed(std::string_view text) {
   return first == std::string_view::npos ? "" : text.substr(first, text.find_last_not_of(blanks) - first + 1);
 }
 
-std::string lower_case(std::string_view text) {
-  std::string result(text);
-  for (char& c : result)
-    if (c >= 'A' && c <= 'Z') c = static_cast<char>(c - 'A' + 'a');
-  return result;
-}
+std::string lower_case(std::string_view text) { return absl::AsciiStrToLower({text.data(), text.size()}); }
 
-std::string upper_case(std::string_view text) {
-  std::string result(text);
-  for (char& c : result)
-    if (c >= 'a' && c <= 'z') c = static_cast<char>(c - 'a' + 'A');
-  return result;
-}
+std::string upper_case(std::string_view text) { return absl::AsciiStrToUpper({text.data(), text.size()}); }
 
 std::string excerpt(std::string_view text) {
   constexpr std::size_t bytes_max = 128;

@@ -8,7 +8,7 @@
 #include <ranges>
 
 #include "common/foundation/base/try.h"
-#include "common/foundation/base/utf8.h"
+#include "common/foundation/base/unicode.h"
 #include "common/foundation/base/whole_number.h"
 #include "common/http/message.h"
 #include "connect/connectors/capture/gaps.h"
@@ -121,18 +121,12 @@ void check_topic_names(Config& config) {
 // As Debezium's UnicodeReplacementFunction, which works on UTF-16 and pads only numbers of up to two digits.
 std::string escaped_topic_name(std::string_view name) {
   std::string topic;
-  const auto escape = [&](std::uint32_t unit) { topic += fmt::format("_u{}{:x}", unit < 0x100 ? "00" : "", unit); };
-  while (!name.empty()) {
-    const CodePoint point = first_code_point(name).value_or(CodePoint{0xfffd, 1});
-    if (point.value < 0x80 && (std::isalnum(name.front()) != 0 || name.front() == '.' || name.front() == '-')) {
-      topic += name.front();
-    } else if (point.value < 0x10000) {
-      escape(point.value);
+  for (const int unit : unicode::to_utf16(name)) {
+    if (unit < 0x80 && (std::isalnum(unit) != 0 || unit == '.' || unit == '-')) {
+      topic += static_cast<char>(unit);
     } else {
-      escape(0xd800 + ((point.value - 0x10000) >> 10U));
-      escape(0xdc00 + (point.value & 0x3ffU));
+      topic += fmt::format("_u{}{:x}", unit < 0x100 ? "00" : "", unit);
     }
-    name.remove_prefix(point.bytes);
   }
   return topic;
 }

@@ -1,8 +1,6 @@
 #include "connect/connectors/iceberg/table/schema.h"
 
 #include <fmt/core.h>
-#include <locale.h>
-#include <wctype.h>
 
 #include <algorithm>
 #include <cstring>
@@ -11,6 +9,7 @@
 #include <utility>
 
 #include "common/foundation/base/try.h"
+#include "common/foundation/base/unicode.h"
 #include "common/foundation/base/utf8.h"
 #include "common/foundation/base/whole_number.h"
 #include "connect/api/config.h"
@@ -223,12 +222,11 @@ Result<void> check_names(const Field& root) {
 }
 
 std::string folded_name(std::string_view name) {
-  static const locale_t unicode = ::newlocale(LC_CTYPE_MASK, "C.UTF-8", nullptr);
   std::string folded;
   while (!name.empty()) {
     const std::optional<CodePoint> point = first_code_point(name);
     if (point) {
-      append_utf8(folded, unicode != nullptr ? ::towlower_l(point->value, unicode) : ::towlower(point->value));
+      append_utf8(folded, unicode::lower_letter(point->value));
     } else {
       folded += name.front();
     }

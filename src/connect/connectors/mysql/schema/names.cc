@@ -1,13 +1,11 @@
 #include "connect/connectors/mysql/schema/names.h"
 
-#include <locale.h>
-#include <wctype.h>
-
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <optional>
 
+#include "common/foundation/base/unicode.h"
 #include "common/foundation/base/utf8.h"
 #include "connect/connectors/mysql/schema/table.h"
 
@@ -20,8 +18,7 @@ std::uint32_t take_lower(std::string_view& text) {
   const std::optional<CodePoint> point = first < 0x80 ? std::nullopt : first_code_point(text);
   text.remove_prefix(point ? point->bytes : 1);
   if (!point) return first >= 'A' && first <= 'Z' ? first + 32U : first;
-  static const locale_t unicode = ::newlocale(LC_CTYPE_MASK, "C.UTF-8", nullptr);
-  return unicode != nullptr ? ::towlower_l(point->value, unicode) : point->value;
+  return unicode::lower_letter(point->value);
 }
 
 }  // namespace
