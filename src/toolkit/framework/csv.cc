@@ -2,9 +2,6 @@
 
 #include <fmt/format.h>
 
-#include <algorithm>
-#include <array>
-
 #include "common/foundation/base/saved_text.h"
 #include "toolkit/framework/words.h"
 
@@ -12,42 +9,25 @@ namespace highwater::tools {
 
 namespace {
 
-// The most frequent candidate outside quotes.
-char detect_delimiter(std::string_view text) {
-  constexpr std::string_view candidates = ",;\t";
-  std::array<std::size_t, candidates.size()> counts{};
-  bool quoted = false;
-  for (const char c : text) {
-    if (c == '"') quoted = !quoted;
-    if (!quoted && candidates.contains(c)) ++counts[candidates.find(c)];
-  }
-  return candidates[static_cast<std::size_t>(std::ranges::max_element(counts) - counts.begin())];
-}
-
 class CsvParser {
  public:
-  CsvParser(std::string_view text, std::string_view path)
-      : rest_(text), path_(path), delimiter_(detect_delimiter(text)) {
-    if (!rest_.starts_with("sep=") || rest_.find_first_of("\r\n") != 5) return;
-    delimiter_ = rest_[4];
-    rest_.remove_prefix(5);
-  }
+  CsvParser(std::string_view text, std::string_view path, char delimiter, std::size_t field_bytes_max)
+      : rest_(text), path_(path), delimiter_(delimiter), field_bytes_max_(field_bytes_max) {}
 
-  Outcome<std::vector<CsvRow>> rows(std::size_t field_bytes_max) {
-    std::vector<CsvRow> all;
-    while (!rest_.empty()) {
-      CsvRow row{.line = line_};
-      do {
-        Outcome<std::string> next = field();
-        if (!next) return std::unexpected(next.error());
-        if (next->size() > field_bytes_max)
-          return csv_error(path_, row.line, fmt::format("a field is longer than {} bytes", field_bytes_max));
-        row.fields.push_back(std::move(*next));
-      } while (!rest_.empty() && take() == delimiter_);
-      while (!row.fields.empty() && row.fields.back().empty()) row.fields.pop_back();
-      if (!row.fields.empty()) all.push_back(std::move(row));
-    }
-    return all;
+  bool is_done() const { return rest_.empty(); }
+
+  // A blank row has no fields.
+  Outcome<CsvRow> next_row() {
+    CsvRow row{.line = line_};
+    do {
+      Outcome<std::string> next = field();
+      if (!next) return std::unexpected(next.error());
+      if (next->size() > field_bytes_max_)
+        return csv_error(path_, row.line, fmt::format("a field is longer than {} bytes", field_bytes_max_));
+      row.fields.push_back(std::move(*next));
+    } while (!rest_.empty() && take() == delimiter_);
+    while (!row.fields.empty() && row.fields.back().empty()) row.fields.pop_back();
+    return row;
   }
 
  private:
@@ -87,15 +67,42 @@ class CsvParser {
   std::string_view rest_;
   std::string_view path_;
   char delimiter_;
+  std::size_t field_bytes_max_;
   std::size_t line_ = 1;
 };
 
+char delimiter_of(std::string_view text, CsvRowTest is_first) {
+  char delimiter = ',';
+  std::size_t first_line = 100;  // no title above the table is longer
+  for (const char candidate : std::string_view(",;\t|")) {
+    for (CsvParser parser(text, "", candidate, csv_field_bytes_max); !parser.is_done();) {
+      const Outcome<CsvRow> row = parser.next_row();
+      if (!row || row->line >= first_line) break;
+      if (row->fields.empty() || !is_first(*row)) continue;
+      first_line = row->line;
+      delimiter = candidate;
+    }
+  }
+  return delimiter;
+}
+
 }  // namespace
 
-Outcome<std::vector<CsvRow>> parse_csv(std::string_view bytes, std::string_view path, std::size_t field_bytes_max) {
+Outcome<std::vector<CsvRow>> parse_csv(std::string_view bytes, std::string_view path, CsvRowTest is_first,
+                                       std::size_t field_bytes_max) {
   const Result<SavedText> saved = decode_saved_text(bytes);
   if (!saved) return csv_error(path, 1, saved.error().text);
-  return CsvParser(saved->text, path).rows(field_bytes_max);
+  const std::string_view text = saved->text;
+  const bool is_named = text.starts_with("sep=") && text.find_first_of("\r\n") == 5;
+  CsvParser parser(text.substr(is_named ? 5 : 0), path, is_named ? text[4] : delimiter_of(text, is_first),
+                   field_bytes_max);
+  std::vector<CsvRow> rows;
+  while (!parser.is_done()) {
+    Outcome<CsvRow> row = parser.next_row();
+    if (!row) return std::unexpected(row.error());
+    if (!row->fields.empty()) rows.push_back(std::move(*row));
+  }
+  return rows;
 }
 
 std::unexpected<Refusal> csv_error(std::string_view path, std::size_t line, std::string_view cause) {

@@ -1,5 +1,5 @@
 // The CSV reader and writer of the tools (RFC 4180). The reader also accepts what spreadsheets and editors save: a byte
-// order mark, any line ending, semicolons or tabs, a "sep=" line, blank rows, and blanks around fields.
+// order mark, any line ending, semicolons, tabs or bars, a "sep=" line, blank rows, and blanks around fields.
 #pragma once
 
 #include <cstddef>
@@ -18,8 +18,12 @@ struct CsvRow {
   std::vector<std::string> fields;  // without empty fields at the end; at least one
 };
 
-// `path` is for error messages.
-Outcome<std::vector<CsvRow>> parse_csv(std::string_view bytes, std::string_view path,
+// Whether a row can be the first of the caller's table.
+using CsvRowTest = bool (*)(const CsvRow& row);
+
+// Without a "sep=" line, the separator is the one with which the earliest row passes `is_first`, and else the comma. So
+// the cells of later rows have no say in it. `path` is for error messages.
+Outcome<std::vector<CsvRow>> parse_csv(std::string_view bytes, std::string_view path, CsvRowTest is_first,
                                        std::size_t field_bytes_max = csv_field_bytes_max);
 std::unexpected<Refusal> csv_error(std::string_view path, std::size_t line, std::string_view cause);
 

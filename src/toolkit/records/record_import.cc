@@ -281,8 +281,14 @@ class CsvColumns {
   std::map<std::string, std::size_t, std::less<>> indexes_;
 };
 
+bool names_a_column(const tools::CsvRow& row) {
+  return std::ranges::any_of(row.fields, [](const std::string& cell) {
+    return std::ranges::find(csv_columns, CsvColumns::column_name(cell)) != csv_columns.end();
+  });
+}
+
 Result<std::vector<ImportedRecord>> read_csv(std::string_view file) {
-  auto rows = tools::parse_csv(file, "The file", file.size());
+  auto rows = tools::parse_csv(file, "The file", names_a_column, file.size());
   if (!rows) return failure(rows.error().text + '.');
   std::vector<ImportedRecord> records;
   if (rows->empty()) return records;
@@ -337,7 +343,7 @@ std::size_t import_memory_bytes(std::string_view file, ImportFormat format) {
   const std::size_t common = (5 * file.size()) + (2 * sizeof(ImportedRecord) * std::min(lines, import_records_max));
   if (format == ImportFormat::lines) return common;
   // Each separator may begin a cell or a header.
-  return common + (format == ImportFormat::csv ? 128 * lines : 0) + (32 * count(",;\t"));
+  return common + (format == ImportFormat::csv ? 128 * lines : 0) + (32 * count(",;\t|"));
 }
 
 Result<std::vector<ImportedRecord>> read_records(std::string_view file, ImportFormat format) {

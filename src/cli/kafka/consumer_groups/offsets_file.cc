@@ -34,11 +34,17 @@ std::optional<Columns> parse_header(const CsvRow& row) {
                  places["offset"], places.size()};
 }
 
+// A partition's number precedes the offset. The offset may be wrong, so that the message can name it.
+bool is_first_row(const CsvRow& row) {
+  const std::size_t count = row.fields.size();
+  return parse_header(row) || (count >= 3 && whole_number<std::int32_t>(row.fields[count - 2]));
+}
+
 }  // namespace
 
 Outcome<OffsetsFile> parse_offsets_file(std::string_view bytes, const std::string& path,
                                         const std::string& default_group) {
-  const Outcome<std::vector<CsvRow>> rows = parse_csv(bytes, path);
+  const Outcome<std::vector<CsvRow>> rows = parse_csv(bytes, path, is_first_row);
   if (!rows) return std::unexpected(rows.error());
   OffsetsFile file{.path = path};
   if (rows->empty()) return file;
