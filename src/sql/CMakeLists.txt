@@ -21,7 +21,7 @@ highwater_module(sql/engine COLD DEPS common/foundation/crypto serde/cdc sql/cat
   sql/syntax sql/types)
 highwater_module(sql/migration COLD DEPS common/foundation/json sql/engine sql/execution sql/plan sql/syntax)
 highwater_module(sql/pull
-  DEPS serde/datetime sql/catalog sql/execution sql/expression sql/formats sql/plan sql/syntax sql/types)
+  DEPS serde/datetime sql/catalog sql/execution sql/expression sql/formats sql/plan sql/syntax sql/types streams/operators)
 highwater_module(sql/pgwire COLD PARSER
   DEPS common/foundation/json serde/datetime sql/catalog sql/expression sql/functions sql/syntax sql/types
   HOT_FILES copy encode message)

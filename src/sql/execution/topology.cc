@@ -13,11 +13,13 @@
 #include "sql/execution/scale_header.h"
 #include "sql/execution/source_reader.h"
 #include "sql/execution/step_builder.h"
+#include "sql/execution/stored_columns.h"
 #include "sql/execution/task_steps.h"
 #include "sql/execution/topic_steps.h"
 #include "sql/plan/change_events.h"
 #include "sql/plan/final_group.h"
 #include "sql/plan/row_order.h"
+#include "sql/types/scales.h"
 #include "streams/operators/query.h"
 #include "streams/operators/topics.h"
 
@@ -173,7 +175,14 @@ TableView table_view(const Plan& plan, const Source& target, const StoredRows& s
     return event.value;
   };
   const Partitioning& by = plan.steps.back().partitioning;
-  return {store.name, order, by.is_reproducible() && !plan.is_relational, by.source != nullptr, read};
+  TableView view{store.name, order, by.is_reproducible() && !plan.is_relational, by.source != nullptr, read};
+  const auto is_rescaled = [&](const Column& column) {
+    return contains_varying_scale(column.type) &&
+           (plan.rules.layout.has_full_scales || (copies.empty() && column.role == ColumnRole::key));
+  };
+  if (store.mappers.empty() && std::ranges::none_of(readable, is_rescaled))
+    view.columns = std::make_shared<const StoredColumns>(target, stored);
+  return view;
 }
 
 Row tombstone(const std::vector<ResultColumn>& columns, const Event& event) {

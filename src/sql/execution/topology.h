@@ -17,6 +17,7 @@
 namespace highwater::sql {
 
 class KeyOrder;
+class StoredColumns;
 
 // How a pull query reads the table that a persistent query maintains.
 struct TableView {
@@ -29,6 +30,8 @@ struct TableView {
   // Turns an entry of the store into a Row of the table's readable_columns(), or null if HAVING hides it.
   // ROWPARTITION and ROWOFFSET are NULL. Each pull query needs its own copy.
   streams::Mapper read;
+  // A faster way to the same Row. Null if the entries must be transformed.
+  std::shared_ptr<const StoredColumns> columns = {};
 };
 
 struct Topology {

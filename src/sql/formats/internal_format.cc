@@ -1,5 +1,6 @@
 #include "sql/formats/internal_format.h"
 
+#include <algorithm>
 #include <array>
 #include <bit>
 #include <cstdint>
@@ -26,6 +27,8 @@ constexpr auto tag_of_type = [] {
   return tags;
 }();
 
+constexpr auto string_tag = static_cast<char>(tag_of_type[std::to_underlying(ValueType::string)]);
+constexpr auto integer_tag = static_cast<char>(tag_of_type[std::to_underlying(ValueType::int32)]);
 constexpr auto bigint_tag = static_cast<char>(tag_of_type[std::to_underlying(ValueType::int64)]);
 
 // Collects small pieces, since appending each one to a string costs more than encoding it. Its functions take the
@@ -111,7 +114,53 @@ class InternalReader {
     return !failed_ && rest_.empty();
   }
 
+  bool read_columns(std::span<const std::size_t> places, Row& row) {
+    const std::size_t stored = count();
+    std::string_view rest = rest_;  // stays in registers
+    for (std::size_t i = 0; i < places.size(); ++i) {
+      Value* wanted = places[i] != skipped_value ? &row[places[i]] : nullptr;
+      if (i < stored && take_usual_value(rest, wanted)) continue;
+      rest_ = rest;
+      if (wanted != nullptr) *wanted = i < stored ? value(0) : Value();
+      if (wanted == nullptr && i < stored) skip();
+      rest = rest_;
+    }
+    return !failed_;
+  }
+
  private:
+  // Takes an integer or a short string, and returns false for anything else. `wanted` may be null.
+  [[gnu::always_inline]] static bool take_usual_value(std::string_view& rest, Value* wanted) {
+    if (rest.size() < 2) return false;
+    if (rest[0] == string_tag) {
+      const auto size = static_cast<std::uint8_t>(rest[1]);
+      if (size >= 0x80 || size > rest.size() - 2) return false;
+      if (wanted != nullptr) *wanted = Value::string({rest.data() + 2, size});
+      rest.remove_prefix(2U + size);
+      return true;
+    }
+    if (rest[0] != integer_tag && rest[0] != bigint_tag) return false;
+    const ValueType type = rest[0] == integer_tag ? ValueType::int32 : ValueType::int64;
+    std::uint64_t number = 0;
+    const std::size_t size = parse_varint(rest.substr(1), number);
+    if (size == 0) return false;
+    if (wanted != nullptr) *wanted = Value::integer(type, with_sign(number));
+    rest.remove_prefix(1 + size);
+    return true;
+  }
+
+  // Returns its size, or 0 if it does not end.
+  [[gnu::always_inline]] static std::size_t parse_varint(std::string_view bytes, std::uint64_t& number) {
+    for (std::size_t i = 0; i < std::min<std::size_t>(bytes.size(), 10); ++i) {
+      const auto byte = static_cast<std::uint8_t>(bytes[i]);
+      number |= std::uint64_t{byte & 0x7FU} << (7 * i);
+      if (byte < 0x80) return i + 1;
+    }
+    return 0;
+  }
+
+  static std::int64_t with_sign(std::uint64_t number) { return static_cast<std::int64_t>(number >> 1 ^ -(number & 1)); }
+
   std::size_t fail() {
     failed_ = true;
     rest_ = {};
@@ -119,22 +168,13 @@ class InternalReader {
   }
 
   [[gnu::always_inline]] std::uint64_t varint() {
-    const std::string_view bytes = rest_.substr(0, 10);
     std::uint64_t number = 0;
-    for (std::size_t i = 0; i < bytes.size(); ++i) {
-      const auto byte = static_cast<std::uint8_t>(bytes[i]);
-      number |= std::uint64_t{byte & 0x7FU} << (7 * i);
-      if (byte >= 0x80) continue;
-      rest_.remove_prefix(i + 1);
-      return number;
-    }
-    return fail();
+    const std::size_t size = parse_varint(rest_, number);
+    rest_.remove_prefix(size);
+    return size != 0 ? number : fail();
   }
 
-  std::int64_t signed_varint() {
-    const std::uint64_t number = varint();
-    return static_cast<std::int64_t>(number >> 1 ^ -(number & 1));
-  }
+  std::int64_t signed_varint() { return with_sign(varint()); }
 
   std::size_t count() {
     const std::uint64_t number = varint();
@@ -173,10 +213,25 @@ class InternalReader {
     return container;
   }
 
+  void skip() {
+    for (std::size_t values = 1; values > 0 && !failed_; --values) {
+      const std::uint64_t tag = varint();
+      const ValueType type = tagged_types[tag < tagged_types.size() ? tag : fail()];
+      if (serde::is_container(type)) {
+        values += count();
+        continue;
+      }
+      if (type != ValueType::null && type != ValueType::string && type != ValueType::bytes) varint();
+      if (type == ValueType::string || type == ValueType::bytes || type == ValueType::decimal) bytes();
+    }
+  }
+
   std::string_view rest_;
   std::size_t values_left_;  // each takes at least a byte
   bool failed_ = false;
 };
+
+std::unexpected<streams::Error> corrupt_row() { return bad_record("a row in a store or an internal topic is corrupt"); }
 
 class InternalCodec final : public RowCodec {
  public:
@@ -205,7 +260,12 @@ streams::Result<bool> decode_internal(std::string_view bytes, std::size_t width,
   const bool valid = InternalReader(bytes).read(width, row) && row.size() == width;
   if (valid) return true;
   row.assign(width, {});
-  return bad_record("a row in a store or an internal topic is corrupt");
+  return corrupt_row();
+}
+
+streams::Result<void> decode_internal_columns(std::string_view bytes, std::span<const std::size_t> places, Row& row) {
+  if (InternalReader(bytes).read_columns(places, row)) return {};
+  return corrupt_row();
 }
 
 CodecPtr internal_codec(std::size_t width) { return std::make_shared<InternalCodec>(width); }

@@ -2,6 +2,8 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
+#include <span>
 #include <string>
 #include <string_view>
 
@@ -12,6 +14,10 @@ namespace highwater::sql {
 void encode_internal(const Row& row, std::string& out);
 // A row that was stored before columns were added is padded with NULL to `width`.
 streams::Result<bool> decode_internal(std::string_view bytes, std::size_t width, Row& row);
+
+inline constexpr std::size_t skipped_value = SIZE_MAX;
+// Decodes the value at each index of `places` to that place in `row`. It does not look at the values after those.
+streams::Result<void> decode_internal_columns(std::string_view bytes, std::span<const std::size_t> places, Row& row);
 
 CodecPtr internal_codec(std::size_t width);
 // Keys and values are std::string_view, and are decoded without a copy.

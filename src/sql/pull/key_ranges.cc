@@ -89,6 +89,7 @@ class RangeFinder {
       limit.has_utf16_order = limit.has_utf16_order || has_utf16_order(sorted);
       ++sorted;
     }
+    if (page.has_ties) limit.tied_columns = sorted;
     return limit;
   }
 

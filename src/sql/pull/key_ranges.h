@@ -18,6 +18,7 @@ namespace highwater::sql {
 struct ScanPage {
   std::vector<SortItem> order;
   std::int64_t rows = 0;
+  bool has_ties = false;  // it also uses the rows that are tied with the last one
 };
 
 // In the bytes of a KeyOrder. No key equals a bound.

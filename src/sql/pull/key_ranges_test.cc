@@ -10,10 +10,11 @@
 #include "sql/execution/keyed_state.h"
 #include "sql/plan/layout.h"
 #include "sql/plan/rules.h"
-#include "sql/pull/pull_plan.h"
+#include "sql/pull/pull_tree.h"
 #include "sql/pull/sort_plan.h"
 #include "sql/syntax/parser.h"
 #include "sql/types/collation.h"
+#include "sql/types/conversion.h"
 #include "sql/types/database_type.h"
 
 namespace highwater::sql {
@@ -207,6 +208,86 @@ TEST_CASE("a query has the same first rows if it reads only its ranges, in both 
     }
     // Only its order narrows the search for an array.
     CHECK_MESSAGE(narrowed >= (sample.table->columns[0].type.is_nested() ? 1 : 3), sample.samples[0].literal);
+  }
+}
+
+// Reads only the ranges of each scan.
+class KeySampleHost final : public PullHost {
+ public:
+  explicit KeySampleHost(const KeySampleTable& sample) : sample_(sample), order_(*sample.table) {}
+
+  // The first column as text, or the error.
+  std::string run(const std::string& text, const std::string& zone) {
+    SqlResult<PullTree> planned = plan_pull_tree(parsed_key_query(text, zone), sample_.catalog, {});
+    if (!planned) return planned.error().text;
+    tree_ = std::move(*planned);
+    visited = 0;
+    std::string result;
+    PullState state(*this);
+    tree_.rows(state, [&](RowView row) {
+      result += value_text(row[0], tree_.columns[0].type);
+      return true;
+    });
+    return state.is_ok() ? result : state.result().error().text;
+  }
+
+  SqlResult<void> read(std::size_t scan, const RowVisitor& visit) override {
+    const PullPlan& plan = tree_.scans.at(scan);
+    const KeyRanges wanted = plan.ranges.value_or(KeyRanges{.ranges = {KeyRange()}});
+    for (const KeyRange& range : wanted.ranges) {
+      std::vector<std::pair<std::string, Row>> inside(sample_.keys.lower_bound(range.from),
+                                                      sample_.keys.upper_bound(range.to));
+      if (wanted.limit && wanted.limit->descends) std::ranges::reverse(inside);
+      RangeCounter counter(order_, wanted.limit);
+      for (auto entry = inside.begin(); entry != inside.end() && counter.needs(entry->second); ++entry, ++visited) {
+        const Row readable = sample_.readable(entry->second);
+        std::string error;
+        if (plan.where && !plan.where.test(readable, error)) continue;
+        Row row;
+        for (const BoundExpr& column : plan.select) row.push_back(column.evaluate(readable, error));
+        counter.count(entry->second);
+        if (!visit(row)) return {};
+      }
+    }
+    return {};
+  }
+  bool tick() override { return true; }
+  bool resize(std::size_t /*bytes*/) override { return true; }
+  SqlResult<SpillFilePtr> open_spill_file() override { return unavailable("There is no disk."); }
+
+  std::size_t visited = 0;
+
+ private:
+  const KeySampleTable& sample_;
+  KeyOrder order_;
+  PullTree tree_;
+};
+
+TEST_CASE("MIN and MAX of a key read few rows, and have the result of all rows") {
+  for (unsigned seed = 0; seed < 2 * std::size(key_samples); ++seed) {
+    KeySampleTable sample(seed);
+    KeySampleHost host(sample);
+    for (unsigned turn = 0; turn < 16; ++turn) {
+      const std::string zone = turn % 4 == 3 ? "" : "UTC";
+      const std::string call = fmt::format("{}({})", turn % 2 == 0 ? "MIN" : "MAX", turn % 5 == 4 ? "B" : "A");
+      const std::string rest = turn < 2 ? "FROM T" : "FROM T WHERE " + sample.condition(turn % 3 == 0 ? 1 : 0);
+      INFO(call, " ", rest, " ", zone, " ", seed);
+      // The count needs all rows.
+      const std::string expected = host.run(fmt::format("SELECT {}, COUNT(*) {}", call, rest), zone);
+      CHECK(host.run(fmt::format("SELECT {} {}", call, rest), zone) == expected);
+      const Type& type = sample.table->columns[0].type;
+      if (turn < 2 && !type.is_nested() && !is_mysql_enum(type)) CHECK(host.visited < sample.keys.size());
+    }
+  }
+}
+
+TEST_CASE("MIN and MAX of a key read few rows also together, and in a subquery") {
+  const KeySampleTable sample(1);
+  KeySampleHost host(sample);
+  for (const char* text : {"SELECT MAX(A) - MIN(A) FROM T", "SELECT (SELECT MAX(A) FROM T) - (SELECT MIN(A) FROM T)"}) {
+    const std::string expected = host.run("SELECT MAX(A + 0) - MIN(A + 0) FROM T", "UTC");
+    CHECK(host.run(text, "UTC") == expected);
+    CHECK(host.visited < sample.keys.size() / 2);
   }
 }
 

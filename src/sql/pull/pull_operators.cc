@@ -9,6 +9,7 @@
 
 #include "serde/datetime/calendar.h"
 #include "sql/execution/relational_operators.h"
+#include "sql/pull/key_numbers.h"
 #include "sql/types/scales.h"
 
 namespace highwater::sql {
@@ -18,11 +19,7 @@ constexpr std::uint64_t steps_per_tick = 4096;
 constexpr std::size_t hash_entry_bytes = 48;
 
 struct RowHash {
-  std::size_t operator()(const Row& row) const {
-    std::size_t hash = 0;
-    for (const Value& value : row) hash = (hash * 0x9e3779b97f4a7c15) + value.hash();
-    return hash;
-  }
+  std::size_t operator()(const Row& row) const { return hash_of_row(row); }
 };
 
 // The memory of one operator, which is released when the operator ends.
@@ -54,6 +51,38 @@ void evaluate_key(PullState& state, const BoundExprs& expressions, RowView row, 
   state.evaluate(expressions, row, key);
   unsign_zeros(key);
 }
+
+// Evaluates some expressions for many rows. A result is valid until the next call, and no longer than the row.
+class RowValues {
+ public:
+  explicit RowValues(const BoundExprs& expressions) : expressions_(&expressions), count_(expressions.size()) {
+    if (count_ > 0) first_ = expressions[0].column().value_or(0);
+    for (std::size_t i = 0; i < count_; ++i) are_adjacent_ = are_adjacent_ && expressions[i].column() == first_ + i;
+  }
+
+  RowView of(PullState& state, RowView row) {
+    if (are_adjacent_) return row.subspan(first_, count_);
+    state.evaluate(*expressions_, row, values_);
+    return values_;
+  }
+
+  // Gives equal values the same hash.
+  RowView key_of(PullState& state, RowView row) {
+    const RowView key = of(state, row);
+    const auto may_have_zero = [](const Value& it) { return serde::is_float(it.type()) || !it.items().empty(); };
+    if (std::ranges::none_of(key, may_have_zero)) return key;
+    if (are_adjacent_) values_.assign(key.begin(), key.end());
+    unsign_zeros(values_);
+    return values_;
+  }
+
+ private:
+  const BoundExprs* expressions_;
+  std::size_t count_;
+  std::size_t first_ = 0;
+  bool are_adjacent_ = true;  // they are the columns from first_ on, and need no copy
+  Row values_;
+};
 
 using Partitions = std::unordered_map<Row, SortedRows, RowHash>;
 
@@ -109,73 +138,81 @@ bool append_over(PullState& state, const OverFunction& function, std::span<const
 
 class GroupTable {
  public:
-  GroupTable(PullState& state, std::span<const PullCall> calls) : state_(state), calls_(calls), held_(state) {}
+  GroupTable(PullState& state, std::size_t key_width, std::span<const PullCall> calls)
+      : state_(state), calls_(calls), held_(state), keys_(key_width) {
+    for (const PullCall& call : calls) arguments_.emplace_back(call.aggregate.arguments);
+  }
 
-  struct Group {
-    Row states;
-    std::size_t measured_bytes = 0;
-    // Of the arguments since then. Measuring a collection for each row would take quadratic time.
-    std::size_t added_bytes = 0;
-  };
-
-  Group& find(const Row& key) {
-    const auto [entry, is_new] = groups_.try_emplace(key);
-    Group& group = entry->second;
+  // Returns the group's number.
+  std::size_t find(RowView key) {
+    const auto [group, is_new] = keys_.add(key);
     if (!is_new) return group;
-    for (const PullCall& call : calls_) group.states.push_back(call.aggregate.function->initial());
+    for (const PullCall& call : calls_) states_.push_back(call.aggregate.function->initial());
+    sizes_.emplace_back();
     held_.add(row_bytes(key) + hash_entry_bytes);
     measure(group);
     return group;
   }
 
-  bool add(Group& group, RowView row) {
+  bool add(std::size_t group, RowView row) {
+    Size& size = sizes_[group];
     for (std::size_t i = 0; i < calls_.size(); ++i) {
       const PullCall& call = calls_[i];
+      const std::size_t index = (group * calls_.size()) + i;
       if (call.filter && !state_.test(call.filter, row)) continue;
-      state_.evaluate(call.aggregate.arguments, row, arguments_);
-      if (call.is_distinct && !is_first(call, group.states[i])) continue;
-      if (const Result<void> added = call.aggregate.function->add(group.states[i], arguments_); !added)
+      const RowView arguments = call.is_distinct ? arguments_[i].key_of(state_, row) : arguments_[i].of(state_, row);
+      if (call.is_distinct && !is_first(call, arguments, index)) continue;
+      if (const Result<void> added = call.aggregate.function->add(states_[index], arguments); !added)
         return state_.fail(invalid(ErrorCause::bad_value, added.error().text + ".").error());
-      group.added_bytes += row_bytes(arguments_);
+      if (states_[index].type() >= serde::Type::string) size.added_bytes += row_bytes(arguments);
     }
-    if (group.added_bytes > 2 * group.measured_bytes) measure(group);
+    if (size.added_bytes > 2 * size.measured_bytes) measure(group);
     return state_.is_ok();
   }
 
   void visit_all(const RowVisitor& visit) const {
     Row row;
-    for (const auto& [key, group] : groups_) {
-      row = key;
+    for (std::size_t group = 0; group < keys_.size(); ++group) {
+      const RowView key = keys_.key(group);
+      row.assign(key.begin(), key.end());
       for (std::size_t i = 0; i < calls_.size(); ++i)
-        row.push_back(calls_[i].aggregate.function->result(group.states[i]));
+        row.push_back(calls_[i].aggregate.function->result(states_of(group)[i]));
       if (!state_.step() || !visit(row)) return;
     }
   }
 
  private:
-  void measure(Group& group) {
-    const std::size_t bytes = row_bytes(group.states);
-    held_.change(std::exchange(group.measured_bytes, bytes), bytes);
-    group.added_bytes = 0;
+  struct Size {
+    std::size_t measured_bytes = 0;
+    // Of the arguments since then, unless the state is a number. Measuring a collection for each row would take
+    // quadratic time.
+    std::size_t added_bytes = 0;
+  };
+
+  RowView states_of(std::size_t group) const { return RowView(states_).subspan(group * calls_.size(), calls_.size()); }
+
+  void measure(std::size_t group) {
+    const std::size_t bytes = row_bytes(states_of(group));
+    held_.change(std::exchange(sizes_[group], Size{bytes}).measured_bytes, bytes);
   }
 
-  // The address of a state does not change, and so identifies its group and call.
-  bool is_first(const PullCall& call, const Value& state) {
-    unsign_zeros(arguments_);
-    Row keys;
-    state_.evaluate(call.distinct_keys, arguments_, keys);
-    const Row& key = keys.empty() ? arguments_ : keys;
-    const auto [seen, is_new] = distinct_.try_emplace(&state);
+  bool is_first(const PullCall& call, RowView arguments, std::size_t state_index) {
+    if (!call.distinct_keys.empty()) state_.evaluate(call.distinct_keys, arguments, distinct_key_);
+    const RowView key = call.distinct_keys.empty() ? arguments : RowView(distinct_key_);
+    const auto [seen, is_new] = distinct_.try_emplace(state_index, key.size());
     if (is_new) held_.add(4 * hash_entry_bytes);
-    return seen->second.insert(key).second && held_.add(row_bytes(key));
+    return seen->second.add(key).second && held_.add(row_bytes(key));
   }
 
   PullState& state_;
   std::span<const PullCall> calls_;
   HeldBytes held_;
-  std::unordered_map<Row, Group, RowHash> groups_;
-  std::unordered_map<const Value*, std::unordered_set<Row, RowHash>> distinct_;
-  Row arguments_;
+  KeyNumbers keys_;
+  Row states_;  // one for each group and call
+  std::vector<Size> sizes_;
+  std::unordered_map<std::size_t, KeyNumbers> distinct_;  // by the index in states_
+  std::vector<RowValues> arguments_;
+  Row distinct_key_;
 };
 
 class HashJoin {
@@ -183,7 +220,15 @@ class HashJoin {
   // `held_at` is the position of the held side in a joined row, which is first or last.
   HashJoin(PullState& state, const JoinSide& held, const JoinSide& streamed, std::size_t held_at,
            const BoundExpr& condition)
-      : state_(state), held_(held), streamed_(streamed), held_at_(held_at), condition_(condition), bytes_(state) {}
+      : state_(state),
+        held_(held),
+        streamed_(streamed),
+        held_at_(held_at),
+        condition_(condition),
+        bytes_(state),
+        held_key_(held.key),
+        streamed_key_(streamed.key),
+        keys_(held.key.size()) {}
 
   // Gives up if the held side exceeds `limit` or the query's memory. Without a limit, the latter fails the query.
   bool build(std::optional<std::size_t> limit) {
@@ -205,49 +250,60 @@ class HashJoin {
     streamed_.rows(state_, [&](RowView row) { return continues = match(row, visit); });
     if (!continues || !held_.keeps_unmatched) return;
     std::ranges::fill(streamed_part(), Value());
-    for (const auto& [key, entries] : index_) {
-      for (const Entry& entry : entries) {
-        if (entry.is_matched) continue;
-        std::ranges::copy(entry.row, held_part().begin());
-        if (!state_.step() || !visit(joined_)) return;
-      }
+    for (std::size_t entry = 0; entry < entries_.size(); ++entry) {
+      if (entries_[entry].is_matched) continue;
+      std::ranges::copy(held_row(entry), held_part().begin());
+      if (!state_.step() || !visit(joined_)) return;
     }
   }
 
  private:
+  static constexpr std::uint32_t no_entry = UINT32_MAX;
+
   struct Entry {
-    Row row;
+    std::uint32_t next = no_entry;  // with the same key
     bool is_matched = false;
   };
+  struct Chain {
+    std::uint32_t first = no_entry;
+    std::uint32_t last = no_entry;
+  };
 
-  // A key with a NULL matches nothing.
-  bool read_key(const JoinSide& side, RowView row) {
-    evaluate_key(state_, side.key, row, key_);
-    return std::ranges::none_of(key_, &Value::is_null);
-  }
-
+  RowView held_row(std::size_t entry) const { return RowView(rows_).subspan(entry * held_.width, held_.width); }
   std::span<Value> held_part() { return std::span(joined_).subspan(held_at_, held_.width); }
   std::span<Value> streamed_part() {
     return std::span(joined_).subspan(held_at_ == 0 ? held_.width : 0, streamed_.width);
   }
 
-  // Returns the memory that it has taken.
+  // Returns the memory that it has taken. A key with a NULL matches nothing, so only the other keys are held.
   std::size_t hold(RowView row) {
-    if (!read_key(held_, row) && !held_.keeps_unmatched) return 0;
-    const auto [entry, is_new] = index_.try_emplace(key_);
-    entry->second.push_back({Row(row.begin(), row.end())});
-    return row_bytes(row) + (is_new ? row_bytes(key_) + hash_entry_bytes : 0);
+    const RowView key = held_key_.key_of(state_, row);
+    const bool has_null = std::ranges::any_of(key, &Value::is_null);
+    if (has_null && !held_.keeps_unmatched) return 0;
+    const auto entry = static_cast<std::uint32_t>(entries_.size());
+    entries_.emplace_back();
+    rows_.insert(rows_.end(), row.begin(), row.end());
+    if (has_null) return row_bytes(row);
+    const auto [number, is_new] = keys_.add(key);
+    if (is_new) {
+      chains_.push_back({entry, entry});
+      return row_bytes(row) + row_bytes(key) + hash_entry_bytes;
+    }
+    entries_[std::exchange(chains_[number].last, entry)].next = entry;
+    return row_bytes(row);
   }
 
   bool match(RowView row, const RowVisitor& visit) {
-    const auto found = read_key(streamed_, row) ? index_.find(key_) : index_.end();
+    const std::optional<std::size_t> number = keys_.find(streamed_key_.key_of(state_, row));
+    if (!number && !streamed_.keeps_unmatched) return true;
     std::ranges::copy(row, streamed_part().begin());
     bool is_matched = false;
-    for (Entry& entry : found == index_.end() ? std::span<Entry>() : std::span(found->second)) {
+    for (std::uint32_t entry = number ? chains_[*number].first : no_entry; entry != no_entry;
+         entry = entries_[entry].next) {
       if (!state_.step()) return false;
-      std::ranges::copy(entry.row, held_part().begin());
+      std::ranges::copy(held_row(entry), held_part().begin());
       if (condition_ && !state_.test(condition_, joined_)) continue;
-      is_matched = entry.is_matched = true;
+      is_matched = entries_[entry].is_matched = true;
       if (!visit(joined_)) return false;
     }
     if (is_matched || !streamed_.keeps_unmatched) return true;
@@ -261,8 +317,12 @@ class HashJoin {
   std::size_t held_at_;
   const BoundExpr& condition_;
   HeldBytes bytes_;
-  std::unordered_map<Row, std::vector<Entry>, RowHash> index_;
-  Row key_;
+  RowValues held_key_;
+  RowValues streamed_key_;
+  KeyNumbers keys_;
+  std::vector<Chain> chains_;  // by the number of their key
+  std::vector<Entry> entries_;
+  Row rows_;  // of the entries
   Row joined_;
 };
 
@@ -369,10 +429,10 @@ RowSource filter_rows(RowSource input, BoundExpr predicate) {
 
 RowSource project_rows(RowSource input, BoundExprs columns) {
   return [input = std::move(input), columns = std::move(columns)](PullState& state, const RowVisitor& visit) {
-    Row values;
+    RowValues values(columns);
     input(state, [&](RowView row) {
-      state.evaluate(columns, row, values);
-      return state.is_ok() && visit(values);
+      const RowView projected = values.of(state, row);
+      return state.is_ok() && visit(projected);
     });
   };
 }
@@ -563,13 +623,10 @@ RowSource recurse_rows(RowSource first, RowSource next, std::shared_ptr<std::vec
 RowSource group_rows(RowSource input, BoundExprs key, std::vector<PullCall> calls) {
   return [input = std::move(input), key = std::move(key), calls = std::move(calls)](PullState& state,
                                                                                     const RowVisitor& visit) {
-    GroupTable table(state, calls);
-    Row values;
-    if (key.empty()) table.find(values);
-    input(state, [&](RowView row) {
-      evaluate_key(state, key, row, values);
-      return table.add(table.find(values), row);
-    });
+    GroupTable table(state, key.size(), calls);
+    RowValues values(key);
+    if (key.empty()) table.find({});
+    input(state, [&](RowView row) { return table.add(table.find(values.key_of(state, row)), row); });
     table.visit_all(visit);
   };
 }

@@ -21,6 +21,7 @@ namespace {
 
 constexpr std::size_t max_key_combinations = 100'000;
 constexpr std::uint64_t max_enumerated_keys = 10'000;
+constexpr std::int64_t max_cutoff_rows = 1'000;
 constexpr double max_exact_double = 9e15;
 
 // A row can match only if its key agrees with one of these. A NULL stands for any value.
@@ -238,6 +239,33 @@ SqlResult<void> bind_columns(const std::vector<ResultColumn>& columns, const Sco
   return {};
 }
 
+// A copy of the scope that adds each column which is bound in it to `columns`.
+Scope noting_columns(Scope scope, std::vector<std::size_t>& columns) {
+  scope.find = [find = std::move(scope.find), &columns](const Expr& expr) {
+    std::optional<Slot> slot = find(expr);
+    if (slot && std::ranges::find(columns, slot->index) == columns.end()) columns.push_back(slot->index);
+    return slot;
+  };
+  return scope;
+}
+
+// Only for a query that sorts and selects plain columns, so that a row which is left out could not have failed it.
+std::optional<ScanCutoff> find_cutoff(const ScanPage& page, const std::vector<ResultColumn>& columns,
+                                      const Scope& scope, std::vector<std::size_t>& tested_columns) {
+  if (page.order.empty() || page.rows == 0 || page.rows > max_cutoff_rows) return std::nullopt;
+  Exprs keys;
+  for (const SortItem& item : page.order) {
+    const SqlResult<ExprPtr> key = sort_expression(item.expr, scope);
+    if (item.expr->kind != ExprKind::column || !key) return std::nullopt;
+    keys.push_back(*key);
+  }
+  for (const ResultColumn& column : columns)
+    if (column.expr->kind != ExprKind::column && !contains_expr(keys, *column.expr)) return std::nullopt;
+  const SqlResult<BoundExpr> value = bind_expression(*keys[0], noting_columns(scope, tested_columns));
+  if (!value) return std::nullopt;
+  return ScanCutoff{*value, page.order[0].descends, page.order[0].nulls_first, page.rows};
+}
+
 }  // namespace
 
 SqlResult<void> check_pull_clauses(const Query& query, const Catalog& catalog) {
@@ -293,13 +321,13 @@ SqlResult<PullPlan> plan_scan(const AliasedSource& from, const std::vector<Resul
   layout.add(from.alias, plan.table->readable_columns());
   Scope scope = context.scope(layout);
   plan.fails_on_error = context.rules.expressions.is_standard;
-  HW_TRY(bind_columns(columns, scope, plan));
+  HW_TRY(bind_columns(columns, noting_columns(scope, plan.selected_columns), plan));
   bool is_range = false;
   scope.rules = scope.rules.standard();  // so that a query has the rows that COUNT(*) counts
   const KeyFinder finder(plan.table->columns_of(RecordPart::key), scope.rules);
   bool names_keys = false;
   if (where) {
-    HW_ASSIGN(plan.where, bind_predicate(*where, scope, "WHERE"));
+    HW_ASSIGN(plan.where, bind_predicate(*where, noting_columns(scope, plan.tested_columns), "WHERE"));
     if (plan.table->is_system) return plan;
     HW_ASSIGN(const KeyPatterns patterns, finder.patterns(*where));
     plan.keys = complete_keys(patterns);
@@ -314,6 +342,9 @@ SqlResult<PullPlan> plan_scan(const AliasedSource& from, const std::vector<Resul
   // A range in one of several columns may have many more rows than the listed keys.
   if (plan.ranges && (plan.ranges->limit || finder.width() == 1)) plan.keys.reset();
   if (plan.keys) plan.ranges.reset();
+  if (page && !plan.keys && !(plan.ranges && plan.ranges->limit))
+    plan.cutoff = find_cutoff(*page, columns, context.scope(layout), plan.tested_columns);
+  for (const std::size_t column : plan.tested_columns) std::erase(plan.selected_columns, column);
   if (plan.keys || plan.table->is_system || policy.allows_table_scan || (is_range && policy.allows_range_scan))
     return plan;
   return invalid(

@@ -2,6 +2,7 @@
 // Planning is pure.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <limits>
 #include <optional>
@@ -13,6 +14,14 @@
 
 namespace highwater::sql {
 
+// The query uses no row that this many others precede in the value.
+struct ScanCutoff {
+  BoundExpr value;
+  bool descends = false;
+  bool nulls_first = false;
+  std::int64_t rows = 0;
+};
+
 struct PullPlan {
   SourcePtr table;
   Columns columns;  // of the result
@@ -22,6 +31,10 @@ struct PullPlan {
   // These only narrow the search: `where` still applies to every row.
   std::optional<std::vector<Row>> keys;  // distinct; nothing means a scan
   std::optional<KeyRanges> ranges;       // of a scan
+  std::optional<ScanCutoff> cutoff;
+  // The readable columns that `where` and `cutoff` read, and the others that `select` reads.
+  std::vector<std::size_t> tested_columns;
+  std::vector<std::size_t> selected_columns;
   std::int64_t earliest_start = 0;
   std::int64_t latest_start = std::numeric_limits<std::int64_t>::max();
   bool has_few_keys = false;       // the condition allows no more than could be listed

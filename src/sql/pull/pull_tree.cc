@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "sql/types/collation.h"
+#include "sql/types/database_type.h"
 
 namespace highwater::sql {
 namespace {
@@ -26,6 +27,22 @@ std::vector<std::shared_ptr<OuterValue>> outer_values(const RelationNode::Apply&
   std::vector<std::shared_ptr<OuterValue>> values;
   for (const ExprPtr& value : apply.values) values.push_back(value->outer);
   return values;
+}
+
+// The page of a table's rows that has the result of the call, if that is MIN or MAX of a key column.
+std::optional<ScanPage> page_of_extreme(const ExprPtr& written, const Source& table) {
+  const AggregateCall parts = split_aggregate(written);
+  const Expr& call = *parts.call;
+  if (parts.filter || (call.text != "MIN" && call.text != "MAX") || call.args.size() != 1) return std::nullopt;
+  const Column* column = call.args[0]->kind == ExprKind::column ? table.find(call.args[0]->text) : nullptr;
+  if (column == nullptr || column->role != ColumnRole::key) return std::nullopt;
+  const Type& type = column->type;
+  // The aggregates have another order than ORDER BY for these.
+  if (type.is_nested() || is_mysql_enum(type)) return std::nullopt;
+  const bool descends = call.text == "MAX";
+  // Of equal values with several spellings, the aggregate chooses one.
+  const bool has_ties = !type.is(TypeKind::integer) && !type.is(TypeKind::bigint) && !type.is_temporal();
+  return ScanPage{{{call.args[0], descends, descends}}, 1, has_ties};
 }
 
 class PullTreeBuilder {
@@ -121,13 +138,16 @@ class PullTreeBuilder {
     return repetitions_ > 0 ? held_scan(node, conditions, used) : read_once(node, conditions, std::move(used), page);
   }
 
+  // For the shared rows of a scan, apart from the ids of shared_.
+  static std::size_t held_id(std::size_t scan) { return SIZE_MAX - 1 - scan; }
+
   // In a part that runs many times, a table is read once, and an equality with the enclosing row finds its rows.
   SqlResult<Flow> held_scan(const RelationNode& node, const Exprs& conditions, const Exprs& used) {
     Exprs fixed, varying, wanted;
     for (const ExprPtr& term : and_terms(conjunction(conditions)))
       (has_outer_value(term) ? varying : fixed).push_back(term);
     for (const std::size_t index : node.row.used_by(followed_by(used, varying))) wanted.push_back(node.row.expr(index));
-    const std::size_t id = SIZE_MAX - 1 - scans_.size();  // apart from those of shared_
+    const std::size_t id = held_id(scans_.size());
     HW_ASSIGN(Flow flow, read_once(node, fixed, wanted, {}));
     if (const auto [column, value] = find_lookup(varying, flow.row); column) {
       HW_TRY(put_first(flow, {column}, wanted));
@@ -377,11 +397,44 @@ class PullTreeBuilder {
     return flow;
   }
 
+  // The first rows in the order of each call, if the table's keys have all those orders. A row may come twice.
+  SqlResult<std::optional<Flow>> scan_extremes(const RelationNode::Group& group, const RelationNode& input,
+                                               const Exprs& used) {
+    if (!group.key.empty() || group.calls.empty() || !is_scan(input)) return std::nullopt;
+    Exprs conditions;
+    const RelationNode* read = &input;
+    for (; std::holds_alternative<RelationNode::Filter>(read->operation); read = read->inputs[0].get())
+      conditions.insert(conditions.begin(), std::get<RelationNode::Filter>(read->operation).condition);
+    if (std::ranges::any_of(conditions, has_outer_value)) return std::nullopt;
+    const std::size_t first_scan = scans_.size();
+    Flow flow;
+    std::vector<RowSource> pages;
+    for (const ExprPtr& call : group.calls) {
+      const auto page = page_of_extreme(call, *std::get<RelationNode::Read>(read->operation).from.source);
+      if (!page) break;
+      const ExprPtr is_null = make_operator(ExprKind::is_null, {page->order[0].expr});
+      const Exprs with_value = followed_by(conditions, {make_operator(ExprKind::logical_not, {is_null})});
+      HW_ASSIGN(flow, read_once(*read, with_value, used, page));
+      if (const std::optional<KeyRanges>& ranges = scans_.back().ranges; !ranges || !ranges->limit) break;
+      pages.push_back(std::move(flow.rows));
+    }
+    if (pages.size() < group.calls.size()) {
+      scans_.resize(first_scan);
+      return std::nullopt;
+    }
+    flow.rows = concatenate_rows(std::move(pages));
+    if (repetitions_ > 0) flow.rows = share_rows(std::move(flow.rows), held_id(first_scan));
+    return flow;
+  }
+
   SqlResult<Flow> build(const RelationNode::Group& group, const RelationNode& node, const Exprs& /*used*/) {
     if (group.window) return refuse("a WINDOW clause");
     Exprs arguments;
     for (const ExprPtr& call : group.calls) arguments = followed_by(std::move(arguments), call->args);
-    HW_ASSIGN(Flow input, build(*node.inputs[0], followed_by(group.key, arguments)));
+    const Exprs wanted = followed_by(group.key, arguments);
+    const RelationNode& from = *node.inputs[0];
+    HW_ASSIGN(std::optional<Flow> extremes, scan_extremes(group, from, entries_of(from, wanted)));
+    HW_ASSIGN(Flow input, extremes ? SqlResult<Flow>(std::move(*extremes)) : build(from, wanted));
     HW_ASSIGN(BoundExprs key, bind_all(group.key, input.row));
     std::vector<PullCall> calls;
     for (const ExprPtr& written : group.calls) {

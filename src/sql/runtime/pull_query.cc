@@ -12,9 +12,10 @@
 #include "common/io/linux/wait.h"
 #include "sql/formats/internal_format.h"
 #include "sql/plan/final_group.h"
+#include "sql/pull/entry_reader.h"
 #include "sql/runtime/cluster.h"
 #include "sql/runtime/query_properties.h"
-#include "streams/state/store.h"
+#include "streams/operators/query.h"
 
 namespace highwater::sql {
 namespace {
@@ -52,16 +53,17 @@ class PullRun {
     const RunningQueryPtr running = queries.running(query_.source);
     if (!running || !running->table) return unavailable(fmt::format("Query {} is not running.", query_.source.id));
     running_ = running;
-    view_ = *running->table;
-    HW_ASSIGN(locations_, checked(running_->application.locate_all(view_.store)));
+    view_ = &*running->table;
+    reader_.emplace(plan_, *view_);
+    HW_ASSIGN(locations_, checked(running_->application.locate_all(view_->store)));
     keys_.clear();
     if (!plan_.keys) return {};
     for (const Row& key : *plan_.keys) {
-      if (!view_.locates_keys) {
+      if (!view_->locates_keys) {
         keys_[any_partition].push_back(key);
         continue;
       }
-      HW_ASSIGN(const streams::Location location, checked(running_->application.locate(view_.store, &key)));
+      HW_ASSIGN(const streams::Location location, checked(running_->application.locate(view_->store, &key)));
       keys_[location.partition].push_back(key);
     }
     return {};
@@ -100,7 +102,8 @@ class PullRun {
     if (is_over()) return {};
     HW_TRY(check_lag(partition));
     if (query_.stop == 0) HW_TRY(check_revision(partition));
-    streams::Query range{.to = &query_.stop,
+    const streams::OrderedRead how{query_.stop, reader_->is_raw()};
+    streams::Query range{.to = &how,
                          .earliest_start = plan_.earliest_start,
                          .latest_start = plan_.latest_start,
                          .partition = partition,
@@ -109,7 +112,7 @@ class PullRun {
     const std::uint64_t before = rows_;
     SqlResult<void> result;
     // For a moment after a change of the table's types, the query that runs may have another order.
-    if (plan_.ranges && plan_.ranges->order == view_.order->name()) {
+    if (plan_.ranges && plan_.ranges->order == view_->order->name()) {
       result = read_ranges(range, *plan_.ranges);
     } else if (!plan_.keys) {
       result = read();
@@ -131,7 +134,7 @@ class PullRun {
 
  private:
   SqlResult<void> read_store(const streams::Query& query, const auto& visitor) {
-    streams::Result<void> read = running_->application.query(view_.store, query, [&](const streams::Event& event) {
+    streams::Result<void> read = running_->application.query(view_->store, query, [&](const streams::Event& event) {
       const bool is_empty_page = event.key == nullptr && event.value == nullptr;
       return is_empty_page ? continues_ = sink_.tick() : visitor(event);
     });
@@ -142,11 +145,11 @@ class PullRun {
   SqlResult<void> read_ranges(streams::Query query, const KeyRanges& wanted) {
     const auto read = [&](const streams::Cursor& cursor, const std::optional<RangeLimit>& limit) {
       query.from = &cursor;
-      RangeCounter counter(*view_.order, limit);
+      RangeCounter counter(*view_->order, limit);
       return read_store(query, [&](const streams::Event& event) {
         const std::uint64_t before = rows_;
-        if ((limit && !counter.needs(row_at(event.key))) || !visit(event)) return false;
-        if (limit && rows_ > before) counter.count(row_at(event.key));
+        if ((limit && !counter.needs(reader_->key_of(event))) || !visit(event)) return false;
+        if (limit && rows_ > before) counter.count(reader_->key_of(event));
         return true;
       });
     };
@@ -167,7 +170,7 @@ class PullRun {
 
   // Only the number of rows shows that all keys were found, because other servers send no keys.
   bool may_have_missed_keys() const {
-    if (!plan_.keys || !view_.locates_keys || !view_.has_foreign_placement) return false;
+    if (!plan_.keys || !view_->locates_keys || !view_->has_foreign_placement) return false;
     return rows_ < plan_.keys->size() || (plan_.table->window && plan_.keys->size() > 1);
   }
 
@@ -217,18 +220,18 @@ class PullRun {
 
   bool visit(const streams::Event& event) {
     if (!count_visit()) return false;
-    const void* stored = view_.read(event);
-    if (stored == nullptr) return true;
     std::string error;
-    const bool matches = !plan_.where || plan_.where.test(row_at(stored), error);
-    row_.resize(plan_.select.size());
-    for (std::size_t i = 0; matches && i < row_.size(); ++i) row_[i] = plan_.select[i].evaluate(row_at(stored), error);
+    const streams::Result<bool> matches = reader_->read(event, row_, error);
+    if (!matches) {
+      final_error_ = checked(matches).error();
+      return continues_ = false;
+    }
     if (!error.empty() && plan_.fails_on_error) {
       final_error_ = invalid(ErrorCause::bad_value, error + ".").error();
       return continues_ = false;
     }
     if (!error.empty()) query_.log({.text = error});
-    return !matches || emit();
+    return !*matches || emit();
   }
 
   // Removes the complete rows from the buffer.
@@ -300,7 +303,8 @@ class PullRun {
   RowSink& sink_;
   Search search_;
   RunningQueryPtr running_;
-  TableView view_;
+  const TableView* view_ = nullptr;  // of running_
+  std::optional<EntryReader> reader_;
   std::vector<streams::Location> locations_;
   std::map<std::int32_t, std::vector<Row>> keys_;  // by their expected partition
   PartitionSet done_;                              // in this search

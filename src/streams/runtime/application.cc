@@ -55,8 +55,8 @@ class ApplicationBody {
     return client::partition_of_key(as_bytes(key), partition_count(store));
   }
 
-  Result<std::vector<StoredEntry>> next_page(std::size_t store, std::int32_t partition, const Query& query,
-                                             Cursor& cursor) const {
+  Result<void> next_page(std::size_t store, std::int32_t partition, const Query& query, Cursor& cursor,
+                         EntryPage& page) const {
     if (const auto shared = instance.find_task(task_of(store, partition))) {
       const std::lock_guard lock(shared->mutex);
       const bool is_active = shared->role == TaskStatus::Role::active;
@@ -67,14 +67,14 @@ class ApplicationBody {
           return failure(Error::Kind::timed_out, fmt::format("Partition {} has no snapshot of that cut", partition));
         if (!has_stop) cursor.stop = 0;  // a standby replica knows no cuts
         const bool was_open = shared->has_open_storage();
-        std::vector<StoredEntry> page = shared->task->store(store).next_page(cursor);
+        page.read(shared->task->store(store), cursor);
         // Reads can open databases faster than their owners close them. One that was closed has nothing to flush.
         if (!was_open && shared->has_open_storage() &&
             service_gauge().has_reached(cursor.is_done ? MemoryPressure::throttle : MemoryPressure::refuse_new))
           shared->storage->close_if_crowded();
         // Its idle owner must close the database again, or act on the error.
         if (shared->has_open_storage() != was_open || shared->task->error()) instance.wake_jobs();
-        if (!shared->task->error()) return page;
+        if (!shared->task->error()) return {};
       }
     }
     return failure(Error::Kind::unreachable,
@@ -204,8 +204,9 @@ Result<void> Application::query(std::string_view store, const Query& query, cons
   const auto partitions = body_->partitions_for(*index, query, reader.key());
   if (!partitions) return std::unexpected(partitions.error());
   for (const std::int32_t partition : *partitions) {
-    const Result<bool> continues =
-        reader.read([&](Cursor& cursor) { return body_->next_page(*index, partition, query, cursor); }, visit);
+    const Result<bool> continues = reader.read(
+        [&](Cursor& cursor, EntryPage& page) { return body_->next_page(*index, partition, query, cursor, page); },
+        visit);
     if (!continues) return std::unexpected(continues.error());
     if (!*continues) break;
   }

@@ -29,7 +29,13 @@ void append_escaped(std::string& out, std::string_view key) {
 }
 
 std::string unescape(std::string_view escaped) {
-  std::string key(escaped.size(), '\0');
+  std::string key;
+  unescape(escaped, key);
+  return key;
+}
+
+void unescape(std::string_view escaped, std::string& key) {
+  key.resize(escaped.size());
   char* next = key.data();
   for (std::size_t i = 0; i + 1 < escaped.size(); ++i) {
     const char byte = escaped[i];
@@ -37,7 +43,6 @@ std::string unescape(std::string_view escaped) {
     *next++ = byte;
   }
   key.resize(static_cast<std::size_t>(next - key.data()));
-  return key;
 }
 
 void append_trailing_key(std::string& out, std::string_view key) {

@@ -54,6 +54,7 @@ Slot trailing_slot(std::string_view bytes);
 // Keeps the order of keys when more bytes follow them.
 void append_escaped(std::string& out, std::string_view key);
 std::string unescape(std::string_view escaped);
+void unescape(std::string_view escaped, std::string& key);
 
 // The key and then its size, so that it can be found after bytes of any length.
 void append_trailing_key(std::string& out, std::string_view key);

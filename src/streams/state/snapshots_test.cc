@@ -130,7 +130,13 @@ class SnapshotHistory {
                     [](const ReadRow& row) { return std::get<0>(row)[2] < '2' || std::get<0>(row)[2] > '6'; });
     }
     if (cursor.descends) std::ranges::reverse(expected);
-    const bool is_equal = rows_at(store, cursor) == expected;
+    std::vector<ReadRow> in_short_pages;
+    const Store::EntryVisitor add = [&](const EntryView& it) {
+      in_short_pages.emplace_back(it.key, it.slot, it.timestamp, it.value);
+      return in_short_pages.size() % 3 != 0;
+    };
+    for (Cursor rest = cursor; !rest.is_done;) store.visit_page(rest, add);
+    const bool is_equal = rows_at(store, cursor) == expected && in_short_pages == expected;
     REQUIRE(is_equal);
   }
 

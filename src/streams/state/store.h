@@ -63,6 +63,14 @@ struct StoredEntry {
   std::string value;
 };
 
+// An entry where it lies.
+struct EntryView {
+  std::string_view key;
+  Slot slot;
+  std::int64_t timestamp = 0;
+  std::string_view value;
+};
+
 // An inclusive range of positions that next_page() consumes.
 struct Cursor {
   std::string from;
@@ -83,6 +91,8 @@ class Store {
  public:
   using ChangelogWriter = std::function<void(std::string_view key, NullableBytes value)>;
   using SlotVisitor = std::function<void(Slot slot, std::int64_t timestamp, std::string_view sealed_bytes)>;
+  // The entry is valid during the call. Returns false if the page should end soon.
+  using EntryVisitor = std::function<bool(const EntryView&)>;
 
   // Without a storage, everything stays in memory.
   Store(const StoreDefinition& definition, Storage* storage, std::optional<Error>& error);
@@ -112,6 +122,8 @@ class Store {
   void scan_slots(std::string_view key, std::int64_t from, std::int64_t to, const SlotVisitor& visit);
   // Copies the next unexpired entries. A page may be empty before the cursor is done. It must have the cursor's stop.
   std::vector<StoredEntry> next_page(Cursor& cursor);
+  // The same without copies. The visitor must not use this store.
+  void visit_page(Cursor& cursor, const EntryVisitor& visit);
   // Reads all entries.
   std::uint64_t count_entries();
 
@@ -188,10 +200,10 @@ class Store {
   void remember(const Row& row, Cell& cell);
   void follow_snapshots();
   void drop_snapshots();
-  // These two include expired entries.
-  std::vector<StoredEntry> present_page(Cursor& cursor);
-  std::vector<StoredEntry> page_at_stop(Cursor& cursor);
-  std::vector<StoredEntry> saved_page(const Cursor& cursor);
+  // These two include expired entries, and give positions in place of keys.
+  void visit_present(Cursor& cursor, const EntryVisitor& visit);
+  void visit_at_stop(Cursor& cursor, const EntryVisitor& visit);
+  void scan_saved(const Cursor& cursor, const Storage::Visit& visit);
   std::vector<std::pair<Row*, Cell*>> cached_page(const Cursor& cursor);
   // Both are valid until the next call.
   std::string_view position_of(std::string_view key);

@@ -1,4 +1,6 @@
 // Ordered reads, which merge the cache with the storage. A cached cell overrides the saved entry.
+#include <compare>
+#include <functional>
 #include <iterator>
 #include <utility>
 
@@ -8,6 +10,16 @@ namespace highwater::streams {
 namespace {
 
 using EntryPosition = std::pair<std::string_view, Slot>;
+
+// Visits the rows of an index while the next ones are being loaded, until the visitor returns false.
+template <class Iterator>
+void visit_indexed_rows(Iterator row, Iterator end, const auto& visit) {
+  constexpr int distance = 8;
+  Iterator ahead = row;
+  for (int lead = 0; lead < distance && ahead != end; ++lead) (ahead++)->second->prefetch();
+  for (; row != end && visit(*row->second); ++row)
+    if (ahead != end) (ahead++)->second->prefetch();
+}
 
 }  // namespace
 
@@ -41,79 +53,102 @@ void Store::scan_slots(std::string_view key, std::int64_t from, std::int64_t to,
   visit_cached_through(last);
 }
 
-// The entries have positions in place of their keys.
-std::vector<StoredEntry> Store::saved_page(const Cursor& cursor) {
-  std::vector<StoredEntry> page;
-  if (!may_be_uncached(kept_horizon())) return page;
-  const Storage::Visit add = [&](std::string_view key, std::string_view value) {
-    key.remove_prefix(entry_prefix_.size());
-    page.push_back({unescape(key.substr(0, key.size() - slot_bytes)), trailing_slot(key), int64_at(value, 0),
-                    std::string(value.substr(8))});
-    return page.size() < cursor.page_entries;
-  };
+void Store::scan_saved(const Cursor& cursor, const Storage::Visit& visit) {
+  if (!may_be_uncached(kept_horizon())) return;
   const std::string end = cursor.to ? storage_key(*cursor.to, cursor.to_slot) : entries_end_;
   const std::string& begin = storage_key(cursor.from, cursor.from_slot);
-  const Result<void> scanned = cursor.descends ? storage_->scan_back(begin, end, add) : storage_->scan(begin, end, add);
+  const Result<void> scanned =
+      cursor.descends ? storage_->scan_back(begin, end, visit) : storage_->scan(begin, end, visit);
   if (!scanned) fail(scanned.error());
-  return page;
 }
 
 std::vector<std::pair<Store::Row*, Cell*>> Store::cached_page(const Cursor& cursor) {
   std::vector<std::pair<Row*, Cell*>> page;
+  // The rows at the cursor's two positions, if there are any.
+  const Row* first = nullptr;
+  const Row* last = nullptr;
   // Returns whether the page has room for more.
   const auto add = [&](Row& row) {
-    Cell* begin = row.position() == cursor.from ? row.lower_bound(cursor.from_slot) : row.cells.begin();
+    Cell* begin = &row == first ? row.lower_bound(cursor.from_slot) : row.cells.begin();
     Cell* end = row.cells.end();
-    if (row.position() == cursor.to) end = std::ranges::upper_bound(begin, end, cursor.to_slot, {}, &Cell::slot);
+    if (&row == last) end = std::ranges::upper_bound(begin, end, cursor.to_slot, {}, &Cell::slot);
     while (begin != end && page.size() < cursor.page_entries)
       page.emplace_back(&row, cursor.descends ? --end : begin++);
     return page.size() < cursor.page_entries;
   };
   if (cursor.from == cursor.to) {
-    if (Row* row = find_row(key_at(cursor.from))) add(*row);
+    Row* row = find_row(key_at(cursor.from));
+    first = last = row;
+    if (row != nullptr && row->position() == cursor.from) add(*row);
     return page;
   }
   if (!ordered_rows_) {
     ordered_rows_.emplace();
     for (Row* row : rows_.all()) ordered_rows_->emplace(row->position(), row);
   }
+  if (cursor.to && *cursor.to < cursor.from) return page;
+  const auto begin = ordered_rows_->lower_bound(cursor.from);
+  const auto end = cursor.to ? ordered_rows_->upper_bound(*cursor.to) : ordered_rows_->end();
+  if (begin == end) return page;
+  if (begin->first == cursor.from) first = begin->second;
+  if (std::prev(end)->first == cursor.to) last = std::prev(end)->second;
   if (cursor.descends) {
-    auto row = std::reverse_iterator(cursor.to ? ordered_rows_->upper_bound(*cursor.to) : ordered_rows_->end());
-    while (row != ordered_rows_->rend() && row->first >= cursor.from && add(*row->second)) ++row;
+    visit_indexed_rows(std::reverse_iterator(end), std::reverse_iterator(begin), add);
   } else {
-    auto row = ordered_rows_->lower_bound(cursor.from);
-    while (row != ordered_rows_->end() && (!cursor.to || row->first <= *cursor.to) && add(*row->second)) ++row;
+    visit_indexed_rows(begin, end, add);
   }
   return page;
 }
 
-std::vector<StoredEntry> Store::present_page(Cursor& cursor) {
+// A full page of either source may continue, so the merge ends with the first one that is used up.
+void Store::visit_present(Cursor& cursor, const EntryVisitor& visit) {
   const std::vector<std::pair<Row*, Cell*>> cached = cached_page(cursor);
-  const bool is_cached = cursor.from == cursor.to && !definition_.has_slots && !cached.empty();
-  std::vector<StoredEntry> saved = is_cached ? std::vector<StoredEntry>() : saved_page(cursor);
-  std::vector<StoredEntry> page;
-  page.reserve(std::max(saved.size(), cached.size()));
-  std::size_t s = 0;
-  std::size_t c = 0;
+  std::size_t cached_count = 0;
+  std::size_t saved_count = 0;
+  bool has_room = true;
   EntryPosition last;
-  // A full page may continue, so the merge ends with the first one that is used up.
-  while (s < cursor.page_entries && c < cursor.page_entries && (s < saved.size() || c < cached.size())) {
-    const auto saved_position = [&] { return EntryPosition(saved[s].key, saved[s].slot); };
-    if (c < cached.size()) last = {cached[c].first->position(), cached[c].second->slot};
-    if (c == cached.size() ||
-        (s < saved.size() && (cursor.descends ? last < saved_position() : saved_position() < last))) {
-      last = saved_position();
-      StoredEntry& entry = saved[s++];
-      page.push_back({std::string(key_at(entry.key)), entry.slot, entry.timestamp, std::move(entry.value)});
-      continue;
+  std::string saved_position;
+  std::string encoded;
+  const auto next_cached = [&] {
+    return EntryPosition(cached[cached_count].first->position(), cached[cached_count].second->slot);
+  };
+  const auto visit_cached = [&] {
+    constexpr std::size_t distance = 8;
+    if (cached_count + distance < cached.size()) {
+      const std::string& bytes = cached[cached_count + distance].second->bytes;
+      __builtin_prefetch(bytes.data());
+      __builtin_prefetch(bytes.data() + bytes.size());
     }
-    if (s < saved.size() && saved_position() == last) ++s;
-    const auto [row, cell] = cached[c++];
-    if (!cell->exists) continue;
-    page.push_back({std::string(row->key()), cell->slot, cell->timestamp, cell->bytes});
-    if (cell->is_modified && cell->object != nullptr) encode(*cell, page.back().value);
-  }
-  cursor.is_done = s < cursor.page_entries && c < cursor.page_entries;
+    const std::string_view position = cached[cached_count].first->position();
+    const Cell& cell = *cached[cached_count++].second;
+    last = {position, cell.slot};
+    has_room = cached_count < cursor.page_entries;
+    if (!cell.exists) return;
+    const bool is_unsealed = cell.is_modified && cell.object != nullptr;
+    if (is_unsealed) encode(cell, encoded);
+    if (!visit({position, cell.slot, cell.timestamp, is_unsealed ? encoded : cell.bytes})) has_room = false;
+  };
+  const auto visit_saved = [&](std::string_view key, std::string_view value) {
+    key.remove_prefix(entry_prefix_.size());
+    unescape(key.substr(0, key.size() - slot_bytes), saved_position);
+    const EntryPosition own(saved_position, trailing_slot(key));
+    bool is_overridden = false;
+    while (has_room && !is_overridden && cached_count < cached.size()) {
+      const std::strong_ordering order = cursor.descends ? own <=> next_cached() : next_cached() <=> own;
+      if (order > 0) break;
+      is_overridden = order == 0;
+      visit_cached();
+    }
+    if (has_room && !is_overridden) {
+      last = own;
+      has_room = visit({own.first, own.second, int64_at(value, 0), value.substr(8)});
+    }
+    return has_room = has_room && ++saved_count < cursor.page_entries;
+  };
+  const bool is_cached = cursor.from == cursor.to && !definition_.has_slots && !cached.empty();
+  if (!is_cached) scan_saved(cursor, std::ref(visit_saved));
+  while (has_room && cached_count < cached.size()) visit_cached();
+  cursor.is_done = has_room;
   if (cursor.descends) {
     cursor.to = last.first;
     cursor.to_slot = {last.second.time, last.second.detail - 1};
@@ -121,12 +156,24 @@ std::vector<StoredEntry> Store::present_page(Cursor& cursor) {
     cursor.from = last.first;
     cursor.from_slot = {last.second.time, last.second.detail + 1};
   }
+}
+
+std::vector<StoredEntry> Store::next_page(Cursor& cursor) {
+  std::vector<StoredEntry> page;
+  visit_page(cursor, [&](const EntryView& entry) {
+    page.push_back({std::string(entry.key), entry.slot, entry.timestamp, std::string(entry.value)});
+    return true;
+  });
   return page;
 }
 
 std::uint64_t Store::count_entries() {
   std::uint64_t count = 0;
-  for (Cursor cursor; !cursor.is_done && !error_;) count += next_page(cursor).size();
+  const EntryVisitor add = [&](const EntryView& /*entry*/) {
+    ++count;
+    return true;
+  };
+  for (Cursor cursor; !cursor.is_done && !error_;) visit_page(cursor, add);
   return count;
 }
 

@@ -1,6 +1,6 @@
 // How a store feeds its Snapshots, and reads a page at a stop.
 #include <algorithm>
-#include <iterator>
+#include <functional>
 #include <utility>
 
 #include "streams/state/snapshots.h"
@@ -13,6 +13,8 @@ using Place = Snapshots::Place;
 
 constexpr char version_tag = 'u';
 constexpr int max_sparse_pages = 32;
+// A visitor cannot end a page among versions.
+constexpr std::size_t max_page_versions = 128;
 
 void continue_after(Cursor& cursor, const Place& place) {
   if (cursor.descends) {
@@ -91,43 +93,40 @@ void Store::remember(const Row& row, Cell& cell) {
 }
 
 // The versions come first and limit the page, because a scan of the storage may have to skip many deleted entries.
-std::vector<StoredEntry> Store::page_at_stop(Cursor& cursor) {
+void Store::visit_at_stop(Cursor& cursor, const EntryVisitor& visit) {
+  const std::size_t entries = std::exchange(cursor.page_entries, std::min(cursor.page_entries, max_page_versions));
   const Result<Snapshots::Page> former = snapshots_->page(cursor);
-  if (!former) {
-    fail(former.error());
-    return present_page(cursor);
-  }
-  const std::optional<Place> limit = former->limit;
-  if (former->versions.empty() && !limit) return present_page(cursor);
+  cursor.page_entries = entries;
+  if (!former) fail(former.error());
+  if (!former || (former->versions.empty() && !former->limit)) return visit_present(cursor, visit);
+
+  auto next = former->versions.begin();
+  bool wants_more = true;
+  // Returns whether `end` itself has a version.
+  const auto visit_versions_through = [&](const std::optional<Place>& end) {
+    bool has_end = false;
+    for (; next != former->versions.end(); ++next) {
+      const Snapshots::Version& version = **next;
+      const Place place = version.place();
+      if (end && (cursor.descends ? place < *end : *end < place)) break;
+      has_end = place == end;
+      if (version.exists && !visit({place.first, place.second, version.timestamp, version.value()})) wants_more = false;
+    }
+    return has_end;
+  };
   Cursor part = cursor;
-  if (limit) end_at(part, *limit);
-  std::vector<StoredEntry> present = present_page(part);
-  const std::optional<Place> last = part.is_done ? limit : last_read(part);
+  if (former->limit) end_at(part, *former->limit);
+  visit_present(part, [&](const EntryView& entry) {
+    if (!visit_versions_through(Place(entry.key, entry.slot)) && !visit(entry)) wants_more = false;
+    return wants_more;
+  });
+  const std::optional<Place> last = part.is_done ? former->limit : last_read(part);
+  visit_versions_through(last);
   cursor.is_done = !last;
   if (last) continue_after(cursor, *last);
-
-  const auto precedes = [&](const Place& first, const Place& second) {
-    return cursor.descends ? second < first : first < second;
-  };
-  std::vector<StoredEntry> page;
-  auto entry = present.begin();
-  for (const Snapshots::Version* version : former->versions) {
-    const Place place = version->place();
-    if (last && precedes(*last, place)) break;
-    for (; entry != present.end(); ++entry) {
-      const Place own(position_of(entry->key), entry->slot);
-      if (precedes(place, own)) break;
-      if (own != place) page.push_back(std::move(*entry));
-    }
-    if (version->exists)
-      page.push_back(
-          {std::string(key_at(place.first)), place.second, version->timestamp, std::string(version->value())});
-  }
-  page.insert(page.end(), std::make_move_iterator(entry), std::make_move_iterator(present.end()));
-  return page;
 }
 
-std::vector<StoredEntry> Store::next_page(Cursor& cursor) {
+void Store::visit_page(Cursor& cursor, const EntryVisitor& visit) {
   if (cursor.key) cursor.to = cursor.from = position_of(*cursor.key);
   cursor.key.reset();
   std::optional<std::int64_t> first_time = horizon();
@@ -135,16 +134,22 @@ std::vector<StoredEntry> Store::next_page(Cursor& cursor) {
   if (!first_time) {
     fail({.text = "it has no snapshot of the cut that is read"});
     cursor.is_done = true;
-    return {};
+    return;
   }
-  std::vector<StoredEntry> page = cursor.stop != 0 ? page_at_stop(cursor) : present_page(cursor);
+  std::size_t count = 0;
+  bool wants_more = true;
+  const auto visit_unexpired = [&](const EntryView& entry) {
+    ++count;
+    if (entry.slot.time >= *first_time && !visit({key_at(entry.key), entry.slot, entry.timestamp, entry.value}))
+      wants_more = false;
+    return wants_more;
+  };
+  if (cursor.stop == 0) return visit_present(cursor, std::ref(visit_unexpired));
   // A large cut may have added most entries since, and a reader must wait for the busy owner before each page.
-  for (int pages = 1;
-       cursor.stop != 0 && !cursor.is_done && 2 * page.size() < cursor.page_entries && pages < max_sparse_pages;
-       ++pages)
-    std::ranges::move(page_at_stop(cursor), std::back_inserter(page));
-  std::erase_if(page, [&](const StoredEntry& entry) { return entry.slot.time < *first_time; });
-  return page;
+  for (int pages = 0; pages < max_sparse_pages; ++pages) {
+    visit_at_stop(cursor, std::ref(visit_unexpired));
+    if (cursor.is_done || !wants_more || 2 * count >= cursor.page_entries) break;
+  }
 }
 
 }  // namespace highwater::streams
