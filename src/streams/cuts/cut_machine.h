@@ -51,6 +51,8 @@ class CutMachine {
   bool has_members(const StageId& id, const StageShape& shape, const std::set<std::int32_t>& tasks) const;
   // Null while the stage has nothing to do.
   std::shared_ptr<const CutOrder> order_of(const StageId& id) const;
+  // Whether some of its tasks have finished that order.
+  bool is_partly_finished(const StageId& id) const;
 
   // Whether a stage reads the topic as a source.
   bool is_read(const std::string& topic) const;

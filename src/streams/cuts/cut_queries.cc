@@ -60,6 +60,11 @@ std::shared_ptr<const CutOrder> CutMachine::order_of(const StageId& id) const {
   return found == stages_.end() ? nullptr : found->second.order;
 }
 
+bool CutMachine::is_partly_finished(const StageId& id) const {
+  const auto found = stages_.find(id);
+  return found != stages_.end() && found->second.order && !found->second.finished.empty();
+}
+
 bool CutMachine::is_read(const std::string& topic) const { return readers_.contains({topic, ""}); }
 
 std::optional<CutNumber> CutMachine::cut_covering(const std::string& topic, const TopicEnds& ends) const {

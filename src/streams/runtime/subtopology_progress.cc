@@ -9,6 +9,17 @@
 #include "streams/runtime/time_sorter.h"
 
 namespace highwater::streams {
+namespace {
+
+void sort_input(Task& task, TaskInput& input, std::int64_t start, const Cursors& cursors, TimeSorter::Content content) {
+  const auto time_of = [&task, index = input.index,
+                        extracts = task.extracts_time(input.index)](const kafka::Received& record) {
+    return extracts ? task.peek_time(index, record) : record.timestamp;
+  };
+  input.set_merge(std::make_unique<TimeSorter>(time_of, start, cursors, content));
+}
+
+}  // namespace
 
 std::int64_t SubtopologyProgress::begin(std::span<TaskInputs* const> tasks, std::int64_t now) {
   bool has_new_records = false;
@@ -68,18 +79,14 @@ bool order_mixed_input(Task& task, TaskInput& input, const Cursors& cursors) {
     return true;
   }
   if (input.merge) return false;
-  sort_input(task, input, input.position(), cursors, is_table);
+  sort_input(task, input, input.position(), cursors,
+             is_table ? TimeSorter::Content::table : TimeSorter::Content::stream);
   if (input.progress.latest()) input.merge->note_frontier(latest);
   return true;
 }
 
-void sort_input(Task& task, TaskInput& input, std::int64_t start, const Cursors& cursors, bool is_table) {
-  const auto time_of = [&task, index = input.index,
-                        extracts = task.extracts_time(input.index)](const kafka::Received& record) {
-    return extracts ? task.peek_time(index, record) : record.timestamp;
-  };
-  input.set_merge(std::make_unique<TimeSorter>(time_of, start, cursors,
-                                               is_table ? TimeSorter::Content::table : TimeSorter::Content::stream));
+void sort_table_input(Task& task, TaskInput& input, std::int64_t start) {
+  sort_input(task, input, start, {}, TimeSorter::Content::table);
 }
 
 }  // namespace highwater::streams

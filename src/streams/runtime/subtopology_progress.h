@@ -42,7 +42,7 @@ class SubtopologyProgress {
 // Sorts a result topic's partition from now on, if it is mixed or was when the cursors were saved. Returns whether it
 // has changed the buffer, in either direction.
 bool order_mixed_input(Task& task, TaskInput& input, const Cursors& cursors);
-// Sorts the partition from `start` on. In a table, it skips the rows that a later one of their key has overtaken.
-void sort_input(Task& task, TaskInput& input, std::int64_t start, const Cursors& cursors, bool is_table);
+// Sorts the partition of a table from `start` on.
+void sort_table_input(Task& task, TaskInput& input, std::int64_t start);
 
 }  // namespace highwater::streams

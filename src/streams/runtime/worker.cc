@@ -46,13 +46,13 @@ Result<void> Worker::finish() {
 }
 
 void Worker::update_pauses() {
-  if (is_paused_ != instance_.is_paused) {
+  if (is_paused_ != must_pause()) {
     is_paused_ = !is_paused_;
     restart_timeouts();
     commit();
     // Its stages join again, because their orders may be old.
     for (auto& [index, part] : parts_)
-      if (!is_paused_ && part.cut.phase <= StageCut::Phase::reading) part.cut = {};
+      if (!is_paused_ && !pause_requested_at_ && part.cut.phase <= StageCut::Phase::reading) part.cut = {};
     *has_cut_news_ = true;
     // No task may seem to have caught up.
     if (!is_paused_ && std::ranges::any_of(tasks_, [](const auto& entry) { return entry.second.inputs.buffers_all; }))

@@ -151,6 +151,7 @@ class Worker final : public Job {
   Result<Ends> list_outputs(std::int32_t subtopology, const CutOrder& order);
   void report_cut(std::int32_t subtopology, StageCut& stage);
   void finish_cuts();
+  bool must_pause();
   static void mark_result(const SharedTask& shared, CutNumber number);
 
   // worker_marks.cc: marking cuts in the result of tasks that keep the order of event time
@@ -256,6 +257,7 @@ class Worker final : public Job {
   CutLog* cuts_ = instance_.plan.graph.cuts.log;
   std::shared_ptr<std::atomic<bool>> has_cut_news_ = std::make_shared<std::atomic<bool>>();
   std::shared_ptr<void> cut_listener_;
+  std::optional<std::int64_t> pause_requested_at_;
   std::optional<std::int32_t> marking_stage_ = find_marking_stage();
   std::optional<std::int64_t> marks_since_;  // while the tasks must write nothing, because a cut is being marked
   std::optional<Error> obstacle_;            // as the runner knows it

@@ -14,6 +14,8 @@ namespace {
 
 constexpr std::int64_t rejoin_interval_ms = 200;  // while servers disagree on the shape of a stage
 constexpr std::int64_t report_retry_ms = 100;
+constexpr std::int64_t pause_grace_ms = 2'000;
+constexpr std::int64_t pause_check_ms = 20;
 constexpr std::int64_t stir_delay_ms = 1'000;
 constexpr std::int64_t lost_input_check_ms = 5'000;
 
@@ -192,7 +194,7 @@ void Worker::add_input(OwnedTask& owned, TaskInput& input, std::span<const kafka
   };
   if (input.is_gated && !input.is_internal && !input.merge && input.queue.empty() && settings_.order_timeout_ms > 0 &&
       keeps_order(task.subtopology()) && has_writer())
-    sort_input(task, input, records.front().offset, {}, true);
+    sort_table_input(task, input, records.front().offset);
   owned.inputs.add(task, input, records, 2 * queue_limit(), slice);
 }
 
@@ -243,6 +245,31 @@ void Worker::check_lost_input(std::span<OwnedTask* const> tasks, StageCut& stage
 }
 
 // -- Finishing it --
+
+// After a restart, a paused result can be read only if all its tasks have stopped at the same cut. So a pause briefly
+// gives way to a cut that is being written, or that the tasks of another worker have finished.
+bool Worker::must_pause() {
+  if (!instance_.is_paused) {
+    pause_requested_at_.reset();
+    return false;
+  }
+  const std::int64_t now = monotonic_ms();
+  if (!pause_requested_at_) pause_requested_at_ = now;
+  if (!follows_cuts() || now - *pause_requested_at_ >= pause_grace_ms) return true;
+  for (const auto& [subtopology, part] : parts_) {
+    const StageCut& stage = part.cut;
+    const std::ptrdiff_t own_tasks = std::ssize(active_tasks(subtopology));
+    if (!stage.shape.is_last || own_tasks == 0 || own_tasks == stage.shape.tasks) continue;
+    run_again_in(pause_check_ms);
+    const StageId id{settings_.application_id, subtopology};
+    const auto is_owed = [&](const CutMachine& machine) {
+      return machine.is_partly_finished(id) &&
+             (stage.phase != StageCut::Phase::idle || machine.order_of(id) != stage.order);
+    };
+    if (stage.phase == StageCut::Phase::releasing || cuts_->read(is_owed)) return false;
+  }
+  return true;
+}
 
 void Worker::release_results(std::int32_t subtopology, StageCut& stage) {
   const std::vector<OwnedTask*> active = active_tasks(subtopology);
