@@ -130,6 +130,7 @@ INSTALLERS = {
     "postgres-drivers": lambda folder: pip(folder, "psycopg[binary]==3.3.*", "psycopg2-binary==2.9.*", "sqlalchemy==2.1.*", "pandas==3.1.*"),
     "postgres-tools": lambda folder: pip(folder, "asyncpg==0.32.*", "pgcli==4.7.*", "psycopg[binary]==3.3.*", "polars==2.2.*", "connectorx==0.4.*",
                                          "adbc-driver-postgresql==1.*", "pyarrow", "pyodbc==5.*"),
+    "dbt": lambda folder: pip(folder, "dbt-core==1.11.*", "dbt-postgres==1.11.*"),
     "sequelize": lambda folder: npm(folder, "sequelize@6.37.8", "pg@8.16.3"),
     "pgjdbc": lambda folder: maven(folder, "org.postgresql:postgresql:42.7.7"),
     "node-postgres": lambda folder: npm(folder, "pg@8.16.3"),
@@ -165,7 +166,7 @@ def make_importable(name: str, first: bool = False) -> str:
 
 if __name__ == "__main__":
     not_for_connectors = ("azurite", "fake-gcs-server", "keycloak", "duckdb", "duckdb-tpch", "flink", "flink-1.20", "kafka-2.8", "kafka-3.9", "kafka-4.4", "kafkajs",
-                          "kafka-3.9-server", "kafka-node", "postgres-drivers", "postgres-tools", "sequelize", "pgjdbc", "node-postgres",
+                          "kafka-3.9-server", "kafka-node", "postgres-drivers", "postgres-tools", "dbt", "sequelize", "pgjdbc", "node-postgres",
                           "testcontainers-java", "testcontainers-python", "testcontainers-node")
     for package in sys.argv[1:] or [name for name in INSTALLERS if name not in not_for_connectors]:
         installed(package)

@@ -13,9 +13,34 @@ SourcePtr Catalog::find_source(const std::string& name) const {
 
 SqlResult<SourcePtr> Catalog::require_source(const std::string& name, Position position) const {
   if (SourcePtr source = find_source(name)) return source;
+  if (views.contains(name))
+    return invalid(quote_identifier(name) + " is a plain view, not a stream, a table or a materialized view.",
+                   position);
   return invalid(ErrorCause::unknown_source,
                  "The stream or table " + quote_identifier(name) + " does not exist." + suggest_key(name, sources),
                  position);
+}
+
+std::string Catalog::schema_of(const std::string& name) const {
+  const std::size_t dot = name.find('.');
+  return dot != std::string::npos && schemas.contains(name.substr(0, dot)) ? name.substr(0, dot) : "";
+}
+
+std::set<std::string> Catalog::sources_behind(const std::string& view) const {
+  std::set<std::string> found{view};
+  for (std::vector<std::string> open{view}; !open.empty();) {
+    const auto next = views.find(open.back());
+    open.pop_back();
+    if (next == views.end()) continue;
+    for (const std::string& input : next->second->inputs)
+      if (found.insert(input).second) open.push_back(input);
+  }
+  std::erase_if(found, [this](const std::string& name) { return !sources.contains(name); });
+  return found;
+}
+
+ViewLookup Catalog::view_lookup() const {
+  return [this](const std::string& name) { return views.contains(name) ? &views.at(name)->expansion : nullptr; };
 }
 
 CustomTypes Catalog::custom_types() const {

@@ -1,25 +1,47 @@
-// The streams, tables, custom types and functions that statements have defined. Definitions are immutable and shared,
-// so a copy is a cheap snapshot.
+// The streams, tables, views, schemas, custom types and functions that statements have defined. Definitions are
+// immutable and shared, so a copy is a cheap snapshot.
 #pragma once
 
 #include <map>
+#include <memory>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "sql/catalog/source.h"
 #include "sql/expression/defined_function.h"
+#include "sql/syntax/parser.h"
 
 namespace highwater::sql {
 
 class SystemFunctions;
+
+// A view that stores nothing. The parser puts its query wherever a statement names it.
+struct PlainView {
+  SourcePtr shape;  // only the name, the columns and the statement
+  std::string query;
+  std::string expansion;         // the query, with the names of the columns and the meaning of `*` at its creation
+  std::set<std::string> inputs;  // the sources and views that it names
+};
 
 struct Catalog {
   std::map<std::string, SourcePtr> sources;
   std::map<std::string, Type> types;
   DefinedFunctions functions;
   const SystemFunctions* system = nullptr;  // only for one pull query of a client of PostgreSQL
+  std::map<std::string, std::shared_ptr<const PlainView>> views = {};  // no source has the name of one
+  std::set<std::string> schemas = {};                                  // without public
+  // By a topic that dropped materialized views have left: the last of them, with the columns of all.
+  std::map<std::string, SourcePtr> dropped_views = {};
 
+  bool has_relation(const std::string& name) const { return sources.contains(name) || views.contains(name); }
+  // Empty for public. A quoted name may have a dot of its own.
+  std::string schema_of(const std::string& name) const;
+  // The sources that a plain view reads, also through others.
+  std::set<std::string> sources_behind(const std::string& view) const;
+  // The result refers to this catalog.
+  ViewLookup view_lookup() const;
   // Null if there is none.
   SourcePtr find_source(const std::string& name) const;
   SqlResult<SourcePtr> require_source(const std::string& name, Position position) const;

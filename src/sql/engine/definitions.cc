@@ -178,8 +178,8 @@ class SourceBuilder {
     if (source_.is_view) source_.kind = plan->analysis.kind;
     HW_TRY(check_sink(*plan, source_));
     if (source_.topic.empty() && replaced && replaced->derived) source_.topic = replaced->topic;
-    if (source_.topic.empty()) source_.topic = setting("ksql.output.topic.name.prefix") + source_.name;
     HW_TRY(inherit_formats(input, *plan, replaced.get()));
+    if (source_.topic.empty()) HW_TRY(choose_default_topic());
     HW_ASSIGN(auto inherited, describe(input.topic));
     if (!inherited)
       return invalid(fmt::format("The topic '{}' of {} no longer exists.", input.topic, quote_identifier(input.name)));
@@ -196,6 +196,52 @@ class SourceBuilder {
  private:
   std::string setting(const std::string& name, std::string_view fallback = {}) const {
     return property_or(context_.properties, name, fallback);
+  }
+
+  // A renamed view keeps its topic, and a dropped one leaves it to its readers. The name then gets a number.
+  SqlResult<void> choose_default_topic() {
+    const std::string first = setting("ksql.output.topic.name.prefix") + source_.name;
+    const auto writes_it = [&](const auto& entry) {
+      return entry.second->is_view && entry.second->topic == source_.topic;
+    };
+    for (int number = 1;; ++number) {
+      source_.topic = number == 1 ? first : fmt::format("{}_{}", first, number);
+      if (std::ranges::any_of(context_.catalog.sources, writes_it)) continue;
+      const auto former = context_.catalog.dropped_views.find(source_.topic);
+      if (former != context_.catalog.dropped_views.end() && source_.is_view) {
+        HW_ASSIGN(const bool is_usable, can_follow(*former->second));
+        if (is_usable) return {};
+      } else {
+        if (number == 1) return {};
+        // A topic with a number may be anybody's.
+        HW_ASSIGN(const auto other, describe(source_.topic));
+        if (!other) return {};
+      }
+    }
+  }
+
+  // Whether the view's readers can read the earlier records of its topic, and will find those rows deleted.
+  SqlResult<bool> can_follow(const Source& former) {
+    HW_TRY(choose_wrapping());
+    for (const RecordPart part : {RecordPart::key, RecordPart::value}) {
+      Source view = source_;
+      if (DataFormat& format = view.format_of(part); format.nullable_representation.empty())
+        format.nullable_representation = former.format_of(part).nullable_representation;
+      const RegistryPtr registry = context_.environment.registry();
+      const SqlResult<void> fits = registry ? check_registry(view, part, registry) : SqlResult<void>();
+      if (!fits)
+        return fits.error().kind == ErrorKind::invalid ? SqlResult<bool>(false) : std::unexpected(fits.error());
+    }
+    HW_ASSIGN(const auto topic, describe(source_.topic));
+    const auto is_readable = [&](const Column& before) {
+      const Column* now = source_.find(before.name);
+      return now == nullptr || now->type.text() == before.type.text() ||
+             (before.type.is(TypeKind::integer) && now->type.is(TypeKind::bigint));
+    };
+    return !topic ||
+           (former.kind == SourceKind::table && source_.kind == SourceKind::table &&
+            former.key_format.kind == source_.key_format.kind &&
+            former.value_format.kind == source_.value_format.kind && std::ranges::all_of(former.columns, is_readable));
   }
 
   // Results carry their event time, by which the brokers delete them.

@@ -53,6 +53,7 @@ bool defines_source(const Statement& statement) {
 }
 
 bool starts_query(const Statement& statement) {
+  if (statement.kind == StatementKind::create_view) return false;
   return statement.query || (statement.read_only && statement.source_kind == SourceKind::table);
 }
 
@@ -207,6 +208,14 @@ bool changes_function(StatementKind kind) {
   return kind == StatementKind::create_function || kind == StatementKind::drop_function;
 }
 
+bool changes_view(StatementKind kind) {
+  return kind >= StatementKind::create_view && kind <= StatementKind::rename_view;
+}
+
+bool changes_schema(StatementKind kind) {
+  return kind == StatementKind::create_schema || kind == StatementKind::drop_schema;
+}
+
 bool controls_queries(StatementKind kind) {
   return kind == StatementKind::terminate || kind == StatementKind::pause || kind == StatementKind::resume;
 }
@@ -266,7 +275,7 @@ SqlResult<PartitionCounts> changed_partitions(const Query& query, const Catalog&
 // A replacement keeps the counts by which the query's repartition topics were created.
 SqlResult<PartitionCounts> Engine::choose_partitions(const Statement& statement, const Command& command,
                                                      Environment& environment) const {
-  if (!statement.query) return PartitionCounts();
+  if (!statement.query || !starts_query(statement)) return PartitionCounts();
   const PersistentQuery* running = statement.or_replace ? query_of(statement.name) : nullptr;
   if (const auto named = queries_.find(command.query_id); named != queries_.end()) running = &named->second;
   if (running == nullptr || command.rebuilds)
@@ -299,6 +308,8 @@ SqlResult<void> Engine::check_new_name(const Statement& statement) const {
     return invalid(fmt::format("There may be at most {} {}. Drop one first.", limit, plural), statement.position);
   };
   if (defines_source(statement)) return check_room(catalog_.sources, max_sources, "streams and tables");
+  if (statement.kind == StatementKind::create_view) return check_room(catalog_.views, max_plain_views, "plain views");
+  if (statement.kind == StatementKind::create_schema) return check_room(catalog_.schemas, max_schemas, "schemas");
   if (statement.kind == StatementKind::create_type) return check_room(catalog_.types, max_custom_types, "custom types");
   if (!changes_function(statement.kind) || catalog_.functions.contains(statement.name)) return {};
   if (is_reserved_function(statement.name) || statement.name == "MAP" || statement.name == "STRUCT")
@@ -307,14 +318,15 @@ SqlResult<void> Engine::check_new_name(const Statement& statement) const {
   return check_room(catalog_.functions, max_defined_functions, "defined functions");
 }
 
-SqlResult<Command> Engine::complete(Command command, const Statement& statement, Environment& environment,
+SqlResult<Command> Engine::complete(Command command, const Statement& parsed, Environment& environment,
                                     Effects effects) const {
+  HW_ASSIGN(const Statement statement, with_current_views(parsed));
   HW_TRY(check_new_name(statement));
   const Properties& properties = command.properties;
   std::optional<Definition> definition;
   if (statement.or_replace && property_or(properties, "ksql.create.or.replace.enabled", "") == "false")
     return invalid("ksql.create.or.replace.enabled is false.", statement.position);
-  if (defines_source(statement) && statement.conditional && catalog_.find_source(statement.name)) return command;
+  if (defines_source(statement) && statement.conditional && catalog_.has_relation(statement.name)) return command;
   HW_ASSIGN(command.partitions, choose_partitions(statement, command, environment));
   if (starts_query(statement) && command.query_id.empty()) {
     HW_ASSIGN(command.query_id, choose_query_id(statement));
@@ -400,7 +412,7 @@ SqlResult<Applied> Engine::apply(const Command& command) {
   if (command.stage) return advance(command);
   if (!command.routes.empty()) return add_routes(command);
   if (command.statement.empty() && command.source) return take_types(*command.source);
-  HW_ASSIGN(Statement statement, parse_statement({command.statement}));
+  HW_ASSIGN(Statement statement, parse_statement({command.statement}, nullptr, catalog_.view_lookup()));
   if (command.replaces) make_replacing(statement);
   std::vector<std::string> topics = topics_named_by(statement);
   SqlResult<Applied> result = dispatch(statement, command);
@@ -430,6 +442,10 @@ SqlResult<Applied> Engine::dispatch(const Statement& statement, const Command& c
   if (kind == StatementKind::drop_source) return drop_source(statement);
   if (kind == StatementKind::create_type || kind == StatementKind::drop_type) return change_type(statement, command);
   if (changes_function(kind)) return change_function(statement, command);
+  if (kind == StatementKind::create_view) return define_view(statement, command);
+  if (kind == StatementKind::drop_view) return drop_view(statement);
+  if (kind == StatementKind::rename_view) return rename_view(statement);
+  if (changes_schema(kind)) return change_schema(statement, command);
   if (kind == StatementKind::insert_select) {
     HW_ASSIGN(const SourcePtr target, catalog_.require_source(statement.name, statement.position));
     HW_TRY(check_insert_target(*target));
@@ -450,6 +466,12 @@ SqlResult<Applied> Engine::dispatch(const Statement& statement, const Command& c
 SqlResult<Applied> Engine::define_source(const Statement& statement, const Command& command) {
   const SourcePtr existing = catalog_.find_source(statement.name);
   const bool alters = statement.kind == StatementKind::alter_source;
+  HW_TRY(check_schema_exists(statement));
+  if (catalog_.views.contains(statement.name)) {
+    const std::string text = fmt::format("The plain view {} already exists.", quote_identifier(statement.name));
+    if (statement.conditional) return Applied{.message = text, .changed = false};
+    return invalid(ErrorCause::duplicate_source, text + " Drop it first.");
+  }
   if (existing && !alters && (statement.conditional || !statement.or_replace)) {
     const std::string text =
         fmt::format("{} {} already exists.", kind_word(existing->kind), quote_identifier(statement.name));
@@ -488,6 +510,11 @@ SqlResult<Applied> Engine::define_source(const Statement& statement, const Comma
     return invalid(fmt::format("Query {} defines this source. Use CREATE OR REPLACE ... AS SELECT.", writer->id));
   }
   if (source->has_envelope) applied.warnings = captured_table_warnings(*source);
+  if (!existing && source->derived && !source->topic.ends_with(source->name) &&
+      std::ranges::count(statement.properties, "KAFKA_TOPIC", &WithProperty::name) == 0)
+    applied.warnings.push_back(
+        fmt::format("{} writes to topic '{}', because the topic of its name has the rows of a renamed or dropped view.",
+                    quote_identifier(source->name), source->topic));
   ended_views_.erase(source->name);
   next_sources_.erase(source->name);
   (command.rebuilds ? next_sources_ : catalog_.sources)[source->name] = source;
@@ -513,6 +540,7 @@ SqlResult<Applied> Engine::start_query(const Statement& statement, const Command
                         .topic_ids = command.topic_ids,
                         .expired = command.expired};
   if (statement.kind == StatementKind::insert_select) query.kind = PersistentQuery::Kind::insert;
+  for (const NameUse& input : statement.inputs) query.inputs.insert(input.name);
   if (statement.query) {
     const Catalog current = catalog_for(command);
     HW_ASSIGN(query.plan, plan_query(*statement.query, current, command.properties, QueryUse::persistent, target.get(),
@@ -551,6 +579,8 @@ SqlResult<Applied> Engine::start_query(const Statement& statement, const Command
 }
 
 SqlResult<Applied> Engine::drop_source(const Statement& statement) {
+  if (catalog_.views.contains(statement.name))
+    return invalid(fmt::format("{} is a plain view. Use DROP VIEW.", quote_identifier(statement.name)));
   if (statement.conditional && !catalog_.find_source(statement.name)) {
     return Applied{.message = fmt::format("Source `{}` does not exist.", statement.name), .changed = false};
   }
@@ -563,7 +593,10 @@ SqlResult<Applied> Engine::drop_source(const Statement& statement) {
   if (!users.empty())
     return invalid(
         fmt::format("Cannot drop {} while queries use it. First terminate {}.", quote_identifier(source->name), users));
+  HW_TRY(check_no_view_reads(source->name));
   if (statement.delete_topic) HW_TRY(check_topic_deletion(*source, catalog_));
+  if (source->is_view) note_dropped_view(*source);
+  if (statement.delete_topic) catalog_.dropped_views.erase(source->topic);
   if (own != nullptr) queries_.erase(queries_.find(own->id));
   catalog_.sources.erase(source->name);
   next_sources_.erase(source->name);

@@ -22,6 +22,8 @@ namespace highwater::sql {
 
 // Checked when a statement is prepared, so a longer log still replays.
 inline constexpr std::size_t max_sources = 10'000;
+inline constexpr std::size_t max_plain_views = 10'000;
+inline constexpr std::size_t max_schemas = 1000;
 inline constexpr std::size_t max_custom_types = 10'000;
 inline constexpr std::size_t max_defined_functions = 1000;
 
@@ -97,6 +99,7 @@ struct PersistentQuery {
   QueryStage stage = QueryStage::live;
   std::shared_ptr<const PersistentQuery> successor;  // it is building, has the same id, and has no successor
   std::optional<std::uint64_t> predecessor;          // the sequence of the query that it has succeeded
+  std::set<std::string> inputs = {};                 // the sources and plain views that its statement names
 
   // Of its sources and its target.
   std::vector<std::string> topics() const;
@@ -125,6 +128,10 @@ enum class Effects : std::uint8_t { perform, skip };
 bool is_command(StatementKind kind);
 // CREATE FUNCTION and DROP FUNCTION.
 bool changes_function(StatementKind kind);
+// CREATE VIEW, DROP VIEW and RENAME.
+bool changes_view(StatementKind kind);
+// CREATE SCHEMA and DROP SCHEMA.
+bool changes_schema(StatementKind kind);
 // TERMINATE, PAUSE and RESUME.
 bool controls_queries(StatementKind kind);
 // Whether the statement's name is that of a source, which may be a new one.
@@ -158,7 +165,12 @@ class Engine {
   const std::map<std::string, PersistentQuery>& queries() const { return queries_; }
   // The query that CREATE ... AS SELECT or CREATE SOURCE TABLE started for a source, or null.
   const PersistentQuery* query_of(const std::string& source) const;
-  // Command::user of the statement that created the source, type or function; empty if unknown.
+  // The sources and plain views that a plain view or the query of a source names.
+  std::set<std::string> inputs_of(const std::string& name) const;
+  // What a DROP with CASCADE must drop first, each before those that it reads. Each is a command of its own.
+  std::vector<std::string> dependents_of(const Statement& drop) const;
+  // Command::user of the statement that created the source or view, schema, type or function; empty if unknown.
+  std::string schema_owner(const std::string& name) const { return property_or(schema_owners_, name, ""); }
   std::string source_owner(const std::string& name) const { return property_or(source_owners_, name, ""); }
   std::string type_owner(const std::string& name) const { return property_or(type_owners_, name, ""); }
   std::string function_owner(const std::string& name) const { return property_or(function_owners_, name, ""); }
@@ -166,7 +178,7 @@ class Engine {
   const Properties& system_properties() const { return system_properties_; }
 
  private:
-  SqlResult<Command> complete(Command command, const Statement& statement, Environment& environment,
+  SqlResult<Command> complete(Command command, const Statement& parsed, Environment& environment,
                               Effects effects) const;
   SqlResult<void> describe_new_state(const Plan& plan, Environment& environment, Effects effects,
                                      Command& command) const;
@@ -182,6 +194,17 @@ class Engine {
   SqlResult<Applied> advance(const Command& command);
   SqlResult<Applied> add_routes(const Command& command);
   SqlResult<Applied> take_types(const Source& sampled);
+
+  // These are in views.cc.
+  SqlResult<Statement> with_current_views(const Statement& statement) const;
+  std::vector<std::string> readers_of(const std::set<std::string>& names) const;
+  SqlResult<void> check_schema_exists(const Statement& statement) const;
+  SqlResult<void> check_no_view_reads(const std::string& name) const;
+  SqlResult<Applied> define_view(const Statement& statement, const Command& command);
+  SqlResult<Applied> drop_view(const Statement& statement);
+  SqlResult<Applied> rename_view(const Statement& statement);
+  SqlResult<Applied> change_schema(const Statement& statement, const Command& command);
+  void note_dropped_view(const Source& view);
 
   SqlResult<void> check_new_name(const Statement& statement) const;
   SqlResult<std::string> choose_query_id(const Statement& statement) const;
@@ -205,8 +228,8 @@ class Engine {
   Catalog catalog_;
   std::map<std::string, SourcePtr> next_sources_;  // the target of each successor, by name
   std::map<std::string, PersistentQuery> queries_;
-  std::map<std::string, PersistentQuery> ended_views_;        // the terminated query of each view without one, by name
-  Properties source_owners_, type_owners_, function_owners_;  // an entry for each name in catalog_
+  std::map<std::string, PersistentQuery> ended_views_;  // the terminated query of each view without one, by name
+  Properties source_owners_, schema_owners_, type_owners_, function_owners_;  // an entry for each name in catalog_
   Properties system_properties_;
   std::uint64_t applied_ = 0;
 };

@@ -142,7 +142,7 @@ PgResult<std::string> check_setting(std::string_view name, std::string_view valu
       if (is_listed) return lower;
       return pg_error(sqlstate::invalid_parameter_value, fmt::format("{} must be one of {}.", name, rule->values));
     case SettingRule::list:
-      if (std::ranges::count(list_items(lower), rule->values) > 0) return std::string(rule->initial);
+      if (std::ranges::count(list_items(lower), rule->values) > 0) return std::string(value);
       break;
     case SettingRule::any_text:
       return std::string(value);

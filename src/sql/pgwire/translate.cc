@@ -135,8 +135,12 @@ class Translator {
   Translator(PgTokens in, std::span<const Oid> types, std::span<const Parameter> values, std::span<Oid> inferred,
              TimeZone zone)
       : in_(std::move(in)), types_(types), values_(values), inferred_(inferred), zone_(std::move(zone)) {
-    is_query_ =
-        in_.peek().is_any({"select", "with", "("}) || in_.peek(1).is("materialized") || in_.peek(3).is("materialized");
+    is_query_ = in_.peek().is_any({"select", "with", "("}) || in_.peek(1).is_any({"materialized", "view"}) ||
+                in_.peek(3).is_any({"materialized", "view"});
+    for (std::size_t i = 0; in_.peek(i).kind != end; ++i) {
+      has_with_ = has_with_ || in_.peek(i).is("with");
+      if (at_dotted_name(i) && !in_.peek(i + 3).is(".")) qualified_.emplace(in_.peek(i).value, in_.peek(i + 2).value);
+    }
     // These name connectors, their settings and topics.
     keeps_case_ = in_.peek().is("assert") || (in_.peek().is_any({"drop", "describe"}) && in_.peek(1).is("connector")) ||
                   (in_.peek().is("create") && in_.peek(1).is_any({"source", "sink"}) && in_.peek(2).is("connector"));
@@ -233,6 +237,7 @@ class Translator {
 
   // Takes at least one token.
   PgResult<std::string> next() {
+    if (std::optional<std::string> rest = take_qualifiers()) return *rest;
     if (at_schema()) {
       in_.seek(in_.position() + 2);
       return " ";
@@ -284,14 +289,33 @@ class Translator {
     return in_.peek(ahead).is(")") ? ahead - 1 : 0;
   }
 
-  // Only a system table keeps its schema.
+  bool at_dotted_name(std::size_t ahead) const {
+    return in_.peek(ahead).is_name() && in_.peek(ahead + 1).is(".") && in_.peek(ahead + 2).is_name();
+  }
+
+  // Takes `[database.]public.`, and the database and schema before the table of a column.
+  std::optional<std::string> take_qualifiers() {
+    if (keeps_case_ || previous_.is(".") || !at_dotted_name(0)) return std::nullopt;
+    for (const std::size_t schema : {0U, 2U}) {
+      if (!at_dotted_name(schema)) break;
+      const std::string& name = in_.peek(schema).value;
+      const PgToken& after = in_.peek(schema + 3);
+      if (name != "public" && !(after.is(".") && qualified_.contains({name, in_.peek(schema + 2).value}))) continue;
+      // Without its schema, the name could be one that WITH defines.
+      const bool stays = has_with_ && previous_.is_any({"from", "join", "only", ",", "("}) && !after.is_any({".", "("});
+      in_.seek(in_.position() + schema + 2);
+      return stays ? " PUBLIC." : " ";
+    }
+    return std::nullopt;
+  }
+
+  // Only a system table keeps the schema of the system.
   bool at_schema() const {
     const PgToken& name = in_.peek();
     if (keeps_case_ || !name.is_name() || !in_.peek(1).is(".") || !in_.peek(2).is_name()) return false;
     const bool may_be_table = !in_.peek(3).is_any({".", "("});
     if (name.value == "information_schema") return !may_be_table;
-    return name.value == "public" ||
-           (name.value == "pg_catalog" && !(may_be_table && in_.peek(2).value.starts_with("pg_")));
+    return name.value == "pg_catalog" && !(may_be_table && in_.peek(2).value.starts_with("pg_"));
   }
 
   // The name keeps its case.
@@ -538,8 +562,10 @@ class Translator {
   std::span<Oid> inferred_;
   TimeZone zone_;
   bool keeps_case_ = false;
-  bool is_query_ = false;    // or a view
-  bool is_in_list_ = false;  // directly within IN (...)
+  bool has_with_ = false;
+  std::set<std::pair<std::string, std::string>> qualified_;  // the last two parts of each name
+  bool is_query_ = false;                                    // or a view
+  bool is_in_list_ = false;                                  // directly within IN (...)
   PgToken previous_;
   int row_count_depth_ = -1;        // the open parentheses and CASEs of such a count; -1 outside one
   std::vector<bool> brackets_;      // for each open one: whether it has become the list of IN

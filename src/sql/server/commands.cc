@@ -12,6 +12,7 @@
 #include "sql/runtime/former_rows.h"
 #include "sql/runtime/processing_guarantee.h"
 #include "sql/runtime/query_properties.h"
+#include "sql/server/audit.h"
 #include "sql/server/conditions.h"
 #include "sql/server/statements.h"
 #include "sql/server/topic_uses.h"
@@ -56,11 +57,53 @@ SqlResult<std::vector<Statement>> narrow_all(const Session& session, const State
   return parts;
 }
 
+// PAUSE and RESUME also take the name of what a query writes. The command has the query's id.
+SqlResult<Statement> with_query_id(const Session& session, const Statement& statement, const Engine& engine) {
+  const bool may_name_source = (statement.kind == Kind::pause || statement.kind == Kind::resume) && !statement.all;
+  if (!may_name_source || (!statement.is_view && (engine.queries().contains(statement.name) ||
+                                                  !engine.catalog().has_relation(statement.name))))
+    return statement;
+  HW_TRY(Rights(*session.user, engine).require_source(statement.name, statement.position));
+  const PersistentQuery* query = engine.query_of(statement.name);
+  if (query == nullptr)
+    return invalid(fmt::format("No query defines {}. SHOW QUERIES lists the ids of those that run.",
+                               quote_identifier(statement.name)),
+                   statement.position);
+  return Statement{.kind = statement.kind,
+                   .text = fmt::format("{} `{}`;", statement.kind == Kind::pause ? "PAUSE" : "RESUME", query->id),
+                   .name = query->id,
+                   .position = statement.position};
+}
+
+// The statements that CASCADE stands for. Another request may drop the same views meanwhile.
+SqlResult<std::vector<Statement>> dependent_drops(const Session& session, const Statement& statement,
+                                                  const Engine& engine) {
+  std::vector<Statement> drops;
+  if (!statement.cascades) return drops;
+  const Rights rights(*session.user, engine);
+  HW_TRY(rights.check_names(statement));
+  for (const std::string& name : engine.dependents_of(statement)) {
+    HW_ASSIGN(const bool is_visible, is_granted(rights.require_relation(name, {})));
+    if (!is_visible)
+      return denied(fmt::format("Cannot drop {}, because something that you may not see depends on it.",
+                                quote_identifier(statement.name)));
+    const SourcePtr source = engine.catalog().find_source(name);
+    const std::string_view kind = !source ? "VIEW" : source->is_view ? "MATERIALIZED VIEW" : to_sql(source->kind);
+    HW_ASSIGN(Statement drop, parse_statement({fmt::format("DROP {} IF EXISTS {};", kind, quote_identifier(name))}));
+    drop.position = statement.position;
+    drops.push_back(std::move(drop));
+  }
+  return drops;
+}
+
 // For what has no topic whose ACLs could decide.
 SqlResult<void> check_server_wide(const Session& session, const Statement& statement, const Engine& engine) {
   std::string owner = statement.kind == Kind::drop_type ? engine.type_owner(statement.name) : "";
   if (statement.kind == Kind::drop_function || (statement.kind == Kind::create_function && statement.or_replace))
     owner = engine.function_owner(statement.name);
+  if (changes_view(statement.kind) && engine.catalog().views.contains(statement.name))
+    owner = engine.source_owner(statement.name);
+  if (statement.kind == Kind::drop_schema) owner = engine.schema_owner(statement.name);
   if (statement.kind != Kind::alter_system) return session.require_control(owner);
   return require(*session.user, Operation::alter_configs, session.backend.settings.command_topic());
 }
@@ -82,7 +125,8 @@ SqlResult<services::UserPtr> choose_owner(const Session& session, const Statemen
   const auto found = engine.queries().find(command.query_id);
   const PersistentQuery* replaced = found == engine.queries().end() ? nullptr : &found->second;
   const bool creates = !command.query_id.empty() || statement.kind == Kind::create_source ||
-                       statement.kind == Kind::create_type || statement.kind == Kind::create_function;
+                       statement.kind == Kind::create_type || statement.kind == Kind::create_function ||
+                       statement.kind == Kind::create_view || statement.kind == Kind::create_schema;
   std::string principal = creates ? property_or(session.overrides, owner_property, "") : "";
   if (principal.empty() && replaced != nullptr && services::is_group(replaced->creator) &&
       !session.user->is_anonymous())
@@ -249,8 +293,8 @@ std::string settings_warning(const Session& session, const PersistentQuery& quer
 
 // Has status 429, as a query that is refused for the same reason.
 SqlResult<void> check_memory_for(const Statement& statement, const Engine& engine) {
-  constexpr Kind adding[] = {Kind::create_source, Kind::create_as_select, Kind::insert_select,
-                             Kind::alter_source,  Kind::create_type,      Kind::create_function};
+  constexpr Kind adding[] = {Kind::create_source, Kind::create_as_select, Kind::insert_select, Kind::alter_source,
+                             Kind::create_type,   Kind::create_function,  Kind::create_view};
   if (std::ranges::count(adding, statement.kind) == 0) return {};
   const Catalog& catalog = engine.catalog();
   const bool exists = statement.kind == Kind::create_type ? catalog.types.contains(statement.name)
@@ -329,6 +373,26 @@ SqlResult<Json> run_one(Session& session, const Statement& statement) {
   return status_entity(statement, applied, outcome.query_id, outcome.sequence);
 }
 
+// Nothing is dropped unless all can be.
+SqlResult<Json> run_cascade(Session& session, const Statement& statement) {
+  HW_ASSIGN(const std::vector<Statement> drops, dependent_drops(session, statement, session.engine()));
+  if (drops.empty()) return run_one(session, statement);
+  Engine copy = session.engine();
+  ClusterEnvironment environment(*session.clients, session.registry);
+  HW_TRY(validate_command(session, statement, copy, environment));
+  std::string names;
+  for (const Statement& drop : drops) {
+    const SqlResult<Json> dropped = run_one(session, drop);
+    audit(session, drop, dropped ? nullptr : &dropped.error());
+    if (!dropped) return dropped;
+    names += (names.empty() ? "" : ", ") + quote_identifier(drop.name);
+  }
+  HW_ASSIGN(Json result, run_one(session, statement));
+  Json& status = *result.find("commandStatus");
+  status.set("message", fmt::format("{} CASCADE has also dropped {}.", status["message"].text(), names));
+  return result;
+}
+
 // The result for ALL does not depend on the queries.
 SqlResult<Applied> result_of_all(const Statement& statement) { return Engine().apply({.statement = statement.text}); }
 
@@ -345,9 +409,13 @@ std::string command_id(const Statement& statement) {
   const char* type = statement.source_kind == SourceKind::table ? "table" : "stream";
   if (kind == Kind::create_type || kind == Kind::drop_type) type = "type";
   if (changes_function(kind)) type = "function";
-  const char* action =
-      kind == Kind::drop_source || kind == Kind::drop_type || kind == Kind::drop_function ? "drop" : "create";
-  return fmt::format("{}/`{}`/{}", type, statement.name, kind == Kind::alter_source ? "alter" : action);
+  if (changes_view(kind)) type = "view";
+  if (changes_schema(kind)) type = "schema";
+  constexpr Kind dropping[] = {Kind::drop_source, Kind::drop_type, Kind::drop_function, Kind::drop_view,
+                               Kind::drop_schema};
+  const char* action = std::ranges::count(dropping, kind) > 0 ? "drop" : "create";
+  if (kind == Kind::alter_source || kind == Kind::rename_view) action = "alter";
+  return fmt::format("{}/`{}`/{}", type, statement.name, action);
 }
 
 SqlResult<void> describe_new_query(Clients& clients, const PersistentQuery& query, Submission& submission) {
@@ -374,7 +442,10 @@ SqlResult<void> describe_new_query(Clients& clients, const PersistentQuery& quer
 SqlResult<Applied> validate_command(const Session& session, const Statement& statement, Engine& engine,
                                     ClusterEnvironment& environment) {
   if (!statement.all) {
-    HW_ASSIGN(Validated valid, validate_one(session, statement, engine, environment));
+    HW_ASSIGN(const std::vector<Statement> drops, dependent_drops(session, statement, engine));
+    for (const Statement& drop : drops) HW_TRY(validate_one(session, drop, engine, environment));
+    HW_ASSIGN(const Statement resolved, with_query_id(session, statement, engine));
+    HW_ASSIGN(Validated valid, validate_one(session, resolved, engine, environment));
     return std::move(valid.applied);
   }
   HW_ASSIGN(const std::vector<Statement> parts, narrow_all(session, statement, engine));
@@ -383,9 +454,11 @@ SqlResult<Applied> validate_command(const Session& session, const Statement& sta
 }
 
 SqlResult<Json> run_command(Session& session, const Statement& statement) {
+  if (statement.cascades) return run_cascade(session, statement);
   if (!statement.all) {
-    HW_ASSIGN(Json result, run_one(session, statement));
-    HW_TRY(check_not_held(session, statement, session.engine()));
+    HW_ASSIGN(const Statement resolved, with_query_id(session, statement, session.engine()));
+    HW_ASSIGN(Json result, run_one(session, resolved));
+    HW_TRY(check_not_held(session, resolved, session.engine()));
     return result;
   }
   HW_ASSIGN(const std::vector<Statement> parts, narrow_all(session, statement, session.engine()));

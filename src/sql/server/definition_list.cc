@@ -20,6 +20,8 @@ std::string_view definition_kind(const Statement& statement) {
   if (statement.kind == Kind::create_type) return "type";
   if (statement.kind == Kind::create_function) return "function";
   if (statement.kind == Kind::insert_select) return "query";
+  if (statement.kind == Kind::create_view) return "view";
+  if (statement.kind == Kind::create_schema) return "schema";
   return statement.source_kind == SourceKind::table ? "table" : "stream";
 }
 
@@ -31,8 +33,8 @@ std::set<std::string> needed_definitions(const Statement& statement, const Catal
   find_called(statement.body, catalog.functions, called);
   for (const auto& [name, function] : called) ids.insert("function " + name);
   if (statement.kind == Kind::insert_select) ids.insert("source " + statement.name);
-  if (statement.query)
-    for (const Relation& input : named_sources(*statement.query)) ids.insert("source " + input.name);
+  for (const NameUse& input : statement.inputs) ids.insert("source " + input.name);
+  if (!statement.schema.empty()) ids.insert("schema " + statement.schema);
   return ids;
 }
 
@@ -49,7 +51,16 @@ class DefinitionLister {
     HW_ASSIGN(const DefinedFunctions functions, session_.visible_functions());
     for (const auto& [name, function] : functions)
       HW_TRY(add(function->statement, "FUNCTION " + quote_identifier(name), engine_.function_owner(name)));
+    for (const std::string& name : engine_.catalog().schemas) {
+      const std::string schema = "SCHEMA " + quote_identifier(name);
+      HW_TRY(add("CREATE " + schema + ";", schema, engine_.schema_owner(name)));
+    }
     HW_TRY(add_sources());
+    HW_ASSIGN(const auto views, session_.rights().visible_views());
+    for (const auto& view : views) {
+      const Source& shape = *view->shape;
+      HW_TRY(add(shape.statement, "VIEW " + quote_identifier(shape.name), engine_.source_owner(shape.name)));
+    }
     for (const auto& [id, query] : engine_.queries()) HW_TRY(add_query(query));
     Json list = Json::array();
     for (const std::string& id : std::vector(ids_)) HW_TRY(append(id, list));
@@ -147,7 +158,8 @@ class DefinitionLister {
 Json identify_definition(const Statement& statement, const std::string& query_id, const Catalog& catalog) {
   const std::string_view kind = definition_kind(statement);
   const std::string& name = statement.kind == Kind::insert_select ? query_id : statement.name;
-  const bool is_source = creates_source(statement.kind) || statement.kind == Kind::alter_source;
+  const bool is_source =
+      creates_source(statement.kind) || statement.kind == Kind::alter_source || statement.kind == Kind::create_view;
   Json json = Json::object({{"id", fmt::format("{} {}", is_source ? "source" : kind, name)},
                             {"kind", kind},
                             {"name", name},

@@ -44,10 +44,11 @@ struct DefinitionChange {
 SqlResult<void> check_is_definition(const Statement& statement) {
   const Kind kind = statement.kind;
   if (creates_source(kind) || kind == Kind::alter_source || kind == Kind::insert_select || kind == Kind::create_type ||
-      kind == Kind::create_function)
+      kind == Kind::create_function || kind == Kind::create_view || kind == Kind::create_schema)
     return {};
   return invalid(
-      "Only definitions can be applied: CREATE STREAM, TABLE, MATERIALIZED VIEW, TYPE and FUNCTION, ALTER ... ADD "
+      "Only definitions can be applied: CREATE STREAM, TABLE, VIEW, MATERIALIZED VIEW, SCHEMA, TYPE and FUNCTION, "
+      "ALTER ... ADD "
       "COLUMN, and INSERT INTO ... SELECT, with SET and DEFINE.",
       statement.position);
 }
@@ -72,6 +73,10 @@ class DefinitionComparer {
     HW_TRY(session_.rights().check_names(statement));
     if (statement.kind == Kind::create_type) return compare_type(statement);
     if (statement.kind == Kind::create_function) return compare_function(statement);
+    if (statement.kind == Kind::create_view) return compare_view(statement);
+    if (statement.kind == Kind::create_schema)
+      return engine().catalog().schemas.contains(statement.name) ? DefinitionChange()
+                                                                 : validated("create", {{statement}});
     if (statement.kind == Kind::insert_select) return compare_insert(statement, declared.query_id);
     const SourcePtr existing = engine().latest_source(statement.name);
     if (!existing) return statement.query ? started("create", {statement}) : validated("create", {{statement}});
@@ -136,6 +141,13 @@ class DefinitionComparer {
     if (!functions.contains(statement.name)) return validated("create", {{statement}});
     HW_ASSIGN(const DefinedFunction function, define_function(statement, engine().catalog()));
     if (functions.at(statement.name)->fingerprint == function.fingerprint) return DefinitionChange();
+    return validated("replace", {replacing(statement)});
+  }
+
+  SqlResult<DefinitionChange> compare_view(const Statement& statement) {
+    const auto& views = engine().catalog().views;
+    if (!views.contains(statement.name)) return validated("create", {{statement}});
+    if (normalized(views.at(statement.name)->shape->statement) == normalized(statement.text)) return DefinitionChange();
     return validated("replace", {replacing(statement)});
   }
 
@@ -320,17 +332,19 @@ class DefinitionPlanner {
     const Statement& statement = declared.statement;
     Json entry = identify_definition(statement, declared.query_id, comparer_.engine().catalog());
     const bool may_fail = is_uncertain(statement, entry);
-    if (may_fail && creates_source(statement.kind)) uncertain_.insert(entry["id"].text());
+    if (may_fail && (creates_source(statement.kind) || statement.kind == Kind::create_view))
+      uncertain_.insert(entry["id"].text());
     SqlResult<DefinitionChange> change = comparer_.compare(declared);
     if (!change && (!may_fail || change.error().kind != ErrorKind::invalid)) return std::unexpected(change.error());
     const Engine& before = session_.engine();
     const PersistentQuery* query = creates_source(statement.kind) ? before.query_of(statement.name) : nullptr;
     if (before.queries().contains(declared.query_id)) query = &before.queries().at(declared.query_id);
-    const bool exists = query != nullptr ||
-                        (statement.kind != Kind::insert_select && before.catalog().sources.contains(statement.name));
+    const bool exists =
+        query != nullptr || (statement.kind != Kind::insert_select && before.catalog().has_relation(statement.name));
     entry.add("action", change ? change->action : exists ? "replace" : "create");
     entry.add("owner", statement.kind == Kind::create_type       ? before.type_owner(statement.name)
                        : statement.kind == Kind::create_function ? before.function_owner(statement.name)
+                       : statement.kind == Kind::create_schema   ? before.schema_owner(statement.name)
                                                                  : before.source_owner(statement.name));
     entry.add("checked", change.has_value());
     entry.add("script", declared.script);

@@ -261,7 +261,7 @@ std::string visible_statement(const Session& session, const Source& source) {
   const SqlResult<Statement> created = parse_statement(texts.empty() ? StatementText() : texts.front());
   if (!created || !created->query) return "";
   const auto is_visible = [&](const Relation& input) {
-    return !session.engine().catalog().sources.contains(input.name) || session.rights().require_source(input.name, {});
+    return !session.engine().catalog().has_relation(input.name) || session.rights().require_relation(input.name, {});
   };
   return std::ranges::all_of(named_sources(*created->query), is_visible) ? source.statement : "";
 }
@@ -318,8 +318,15 @@ SqlResult<Json> show_queries(Session& session, const Statement& statement) {
 }
 
 SqlResult<Json> describe_source(Session& session, const Statement& statement) {
-  HW_ASSIGN(const SourcePtr source, session.rights().require_source(statement.name, statement.position));
   StatusCollector statuses(session);
+  if (const auto& views = session.engine().catalog().views; views.contains(statement.name)) {
+    HW_TRY(session.rights().require_relation(statement.name, statement.position));
+    Json description = source_description(session, statuses, *views.at(statement.name)->shape, false);
+    description.set("type", "VIEW");
+    for (const char* format : {"keyFormat", "valueFormat"}) description.set(format, "NONE");
+    return list_entity("sourceDescription", statement, "sourceDescription", std::move(description));
+  }
+  HW_ASSIGN(const SourcePtr source, session.rights().require_source(statement.name, statement.position));
   return list_entity("sourceDescription", statement, "sourceDescription",
                      source_description(session, statuses, *source, statement.extended));
 }

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "common/foundation/base/text.h"
 #include "sql/execution/insert.h"
 #include "sql/pgwire/catalog/system_catalog.h"
 #include "sql/pgwire/encoding.h"
@@ -13,9 +14,11 @@
 #include "sql/server/errors.h"
 #include "sql/server/queries.h"
 #include "sql/server/row_changes.h"
+#include "sql/server/statement_match.h"
 #include "sql/server/statements.h"
 #include "sql/server/system_tables.h"
 #include "sql/shell/entity_text.h"
+#include "sql/syntax/lexer.h"
 
 namespace highwater::sql {
 namespace {
@@ -129,7 +132,7 @@ std::string command_tag(const Statement& statement, const Catalog& catalog) {
   if (statement.kind == StatementKind::insert_select) return "INSERT 0 0";
   if (statement.kind == StatementKind::delete_rows)
     return fmt::format("DELETE {}", evaluate_delete(statement, catalog).value_or(DeletedKeys()).keys.size());
-  if (statement.is_view) return statement.query ? "CREATE MATERIALIZED VIEW" : "DROP MATERIALIZED VIEW";
+  if (statement.is_view) return upper_case(Lexer(statement.text).next().text) + " MATERIALIZED VIEW";
   return action_of(statement);
 }
 
@@ -159,6 +162,7 @@ class PostgresCall {
     reply_->zone = find_session_zone(zone).value_or(TimeZone());
     HW_ASSIGN(Statement statement, parse(pg::translate(std::move(tokens), call_.parameter_types,
                                                        reply_->arguments.parameters, reply_->zone)));
+    HW_TRY(check_search_path(statement));
     HW_TRY(checked(open_system_catalog(session_, statement, call_.settings)));
     reply_->system = session_.system;
     set_session_zone(statement, zone);
@@ -193,6 +197,25 @@ class PostgresCall {
   PgResult<Statement> parse(PgResult<pg::Translation> translation) {
     HW_ASSIGN(reply_->translation, std::move(translation));
     return checked(session_.parse({reply_->translation.text}));
+  }
+
+  // A name without a schema is always in public, so the statement must not mean another one in PostgreSQL.
+  PgResult<void> check_search_path(const Statement& statement) const {
+    const bool creates = creates_source(statement.kind) || statement.kind == StatementKind::create_view;
+    for (const std::string& item : list_items(property_or(call_.settings, "search_path", ""))) {
+      const std::string schema =
+          swap_case(item == "$user" ? property_or(call_.settings, "session_authorization", "") : item);
+      if (schema == "PUBLIC") break;
+      if (!catalog().schemas.contains(schema)) continue;
+      const auto is_hidden = [&](const std::string& name) { return catalog().has_relation(schema + '.' + name); };
+      if ((creates && statement.schema.empty()) || is_hidden(statement.name) ||
+          std::ranges::any_of(statement.inputs, is_hidden, &NameUse::name))
+        return pg::pg_error(pg::sqlstate::not_supported,
+                            fmt::format("Searching a schema other than public is not supported. Write {0}.name, or "
+                                        "remove {0} from search_path.",
+                                        swap_case(schema)));
+    }
+    return {};
   }
 
   PgResult<void> infer_types(const pg::PgTokens& tokens) {

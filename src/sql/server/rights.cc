@@ -60,12 +60,37 @@ SqlResult<std::vector<SourcePtr>> Rights::visible_sources() const {
   return visible;
 }
 
+SqlResult<std::vector<std::shared_ptr<const PlainView>>> Rights::visible_views() const {
+  std::vector<std::shared_ptr<const PlainView>> visible;
+  if (engine_.catalog().views.empty()) return visible;
+  HW_ASSIGN(const std::vector<SourcePtr> sources, visible_sources());
+  std::set<std::string> names;
+  for (const SourcePtr& source : sources) names.insert(source->name);
+  for (const auto& [name, view] : engine_.catalog().views)
+    if (std::ranges::includes(names, engine_.catalog().sources_behind(name))) visible.push_back(view);
+  return visible;
+}
+
+SqlResult<void> Rights::require_relation(const std::string& name, Position position) const {
+  if (!engine_.catalog().views.contains(name)) {
+    HW_TRY(require_source(name, position));
+    return {};
+  }
+  for (const std::string& source : engine_.catalog().sources_behind(name)) {
+    const std::string& topic = engine_.catalog().sources.at(source)->topic;
+    HW_ASSIGN(const bool is_visible, is_granted(require(user_, AclOperation::describe, topic)));
+    if (!is_visible) return hidden_from(user_, "the topics behind " + quote_identifier(name));
+  }
+  return {};
+}
+
 SqlResult<SourcePtr> Rights::require_source(const std::string& name, Position position) const {
   if (SourcePtr source = engine_.catalog().find_source(name)) {
     HW_ASSIGN(const bool is_visible, is_granted(require(user_, AclOperation::describe, source->topic)));
     if (is_visible) return source;
     return hidden_from(user_, "the topic of " + quote_identifier(name));
   }
+  if (engine_.catalog().views.contains(name)) return engine_.catalog().require_source(name, position);
   HW_ASSIGN(const std::vector<SourcePtr> sources, visible_sources());
   Catalog visible;
   for (const SourcePtr& source : sources) visible.sources[source->name] = source;
@@ -91,14 +116,17 @@ SqlResult<void> Rights::check_names(const Statement& statement) const {
   if (statement.inner) return check_names(*statement.inner);
   const StatementKind kind = statement.kind;
   if (kind == StatementKind::explain || (controls_queries(kind) && !statement.all)) return check_query_id(statement);
-  if (names_source(kind)) {
-    const bool creates = kind == StatementKind::create_source || kind == StatementKind::create_as_select;
-    const bool exists = engine_.catalog().sources.contains(statement.name);
-    if (exists || (!creates && !statement.conditional)) HW_TRY(require_source(statement.name, statement.position));
+  if (names_source(kind) || changes_view(kind)) {
+    const bool creates = kind == StatementKind::create_source || kind == StatementKind::create_as_select ||
+                         kind == StatementKind::create_view;
+    const bool exists = engine_.catalog().has_relation(statement.name);
+    if (exists || (!creates && !statement.conditional)) HW_TRY(require_relation(statement.name, statement.position));
     if (exists && statement.conditional) return {};  // the engine does not look at the query
   }
   if (!statement.query) return {};
-  for (const Relation& input : named_sources(*statement.query)) HW_TRY(require_source(input.name, input.position));
+  for (const NameUse& input : statement.inputs)
+    if (engine_.catalog().views.contains(input.name)) HW_TRY(require_relation(input.name, statement.position));
+  for (const Relation& input : named_sources(*statement.query)) HW_TRY(require_relation(input.name, input.position));
   return {};
 }
 
@@ -143,14 +171,18 @@ SqlResult<void> Rights::to_control(const PersistentQuery& query, StatementKind k
 }
 
 // The engine would list their ids.
-SqlResult<void> Rights::check_no_hidden_users(const Source& source) const {
-  for (const auto& [id, query] : engine_.queries()) {
-    if (!query.uses(source.name)) continue;
-    HW_ASSIGN(const bool is_visible, is_granted(to_describe(query)));
-    if (!is_visible)
-      return invalid(
-          fmt::format("Cannot drop {} while a query that you may not see uses it.", quote_identifier(source.name)));
-  }
+SqlResult<void> Rights::check_no_hidden_users(const std::string& name) const {
+  const auto check = [&](const SqlResult<void>& seen, std::string_view what) -> SqlResult<void> {
+    HW_ASSIGN(const bool is_visible, is_granted(seen));
+    if (is_visible) return {};
+    return invalid(
+        fmt::format("Cannot drop {} while a {} that you may not see uses it.", quote_identifier(name), what));
+  };
+  for (const auto& [id, query] : engine_.queries())
+    if (query.uses(name) || query.inputs.contains(name) || query.latest().inputs.contains(name))
+      HW_TRY(check(to_describe(query), "query"));
+  for (const auto& [reader, view] : engine_.catalog().views)
+    if (view->inputs.contains(name)) HW_TRY(check(require_relation(reader, {}), "view"));
   return {};
 }
 
@@ -162,14 +194,16 @@ SqlResult<void> Rights::to_change(const Statement& statement) const {
         HW_TRY(to_control(query, kind));
     return {};
   }
+  if (kind == StatementKind::drop_view) return check_no_hidden_users(statement.name);
   const bool drops = kind == StatementKind::drop_source;
+  const bool alters = kind == StatementKind::alter_source || kind == StatementKind::rename_view;
   const SourcePtr source = engine_.catalog().find_source(statement.name);
-  if (!source || (!drops && kind != StatementKind::alter_source && !statement.or_replace)) return {};
+  if (!source || (!drops && !alters && !statement.or_replace)) return {};
   const std::string owner = engine_.source_owner(source->name);
   HW_ASSIGN(const bool is_owner, is_or_is_in(user_, owner));
   if (source->derived || (!owner.empty() && !is_owner)) HW_TRY(require(user_, AclOperation::write, source->topic));
   if (const PersistentQuery* own = engine_.query_of(source->name)) HW_TRY(to_control(*own, StatementKind::terminate));
-  return drops ? check_no_hidden_users(*source) : SqlResult<void>();
+  return drops ? check_no_hidden_users(source->name) : SqlResult<void>();
 }
 
 }  // namespace highwater::sql

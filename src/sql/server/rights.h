@@ -33,6 +33,10 @@ class Rights {
       : user_(user), engine_(engine), running_(running) {}
 
   SqlResult<std::vector<SourcePtr>> visible_sources() const;
+  // A plain view has no topic. Its reader needs the rights on the sources behind it.
+  SqlResult<std::vector<std::shared_ptr<const PlainView>>> visible_views() const;
+  // For a source or a plain view.
+  SqlResult<void> require_relation(const std::string& name, Position position) const;
   // Suggests only visible names, and names no topic in a denial.
   SqlResult<SourcePtr> require_source(const std::string& name, Position position) const;
   // Fails unless the user may see the sources and the persistent query that the statement names.
@@ -50,7 +54,7 @@ class Rights {
  private:
   SqlResult<bool> is_own(const PersistentQuery& query) const;
   SqlResult<void> check_query_id(const Statement& statement) const;
-  SqlResult<void> check_no_hidden_users(const Source& source) const;
+  SqlResult<void> check_no_hidden_users(const std::string& name) const;
 
   const services::User& user_;
   const Engine& engine_;

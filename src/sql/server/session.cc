@@ -141,7 +141,16 @@ Properties Session::properties() const { return with_defaults(overrides, engine(
 SqlResult<Statement> Session::parse(const StatementText& text) const {
   HW_TRY(checked(memory->resize(memory_of(text.text, variables))));
   const bool substitutes = allows_variables && is_enabled(properties(), "ksql.variable.substitution.enable");
-  return parse_statement(text, substitutes ? &variables : nullptr);
+  LogStatePtr latest;
+  const auto find_view = [&](const std::string& name) {
+    const Catalog& known = engine().catalog();
+    if (known.has_relation(name) || name.starts_with("PG_") || name.starts_with("INFORMATION_SCHEMA."))
+      return known.view_lookup()(name);
+    // Another server may have created it a moment ago.
+    if (!latest) latest = backend.commands.latest_state().value_or(state);
+    return (latest->sequence > state->sequence ? latest : state)->engine.catalog().view_lookup()(name);
+  };
+  return parse_statement(text, substitutes ? &variables : nullptr, find_view);
 }
 
 SqlResult<void> Session::append(Json& list, Json item) const {

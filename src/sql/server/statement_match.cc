@@ -38,6 +38,8 @@ bool could_continue(const Statement& insert, const PersistentQuery& query) {
 }
 
 bool is_unused(const std::string& source, const Engine& engine) {
+  for (const auto& [name, view] : engine.catalog().views)
+    if (view->inputs.contains(source)) return false;
   return std::ranges::none_of(engine.queries(), [&](const auto& entry) {
     return entry.second.kind != PersistentQuery::Kind::source_table && entry.second.uses(source);
   });
@@ -57,7 +59,9 @@ bool is_current(const PersistentQuery& query, const Statement& statement, const 
   const auto has_same_columns = [&](const SourcePtr& source) {
     return schema_text(source->columns) == schema_text(engine.latest_source(source->name)->columns);
   };
-  const DefinedFunctions functions = functions_called_by(*statement.query, catalog);
+  // The statement may have been read before the views that it names were defined.
+  const Statement expanded = parse_statement({statement.text}, nullptr, catalog.view_lookup()).value_or(statement);
+  const DefinedFunctions functions = functions_called_by(*expanded.query, catalog);
   return normalized(query.statement) == normalized(statement.text) &&
          query.types == types_named_in(statement.text, catalog) && functions.size() == query.functions.size() &&
          redefined_functions(query.functions, functions).empty() && has_same_columns(query.target) &&

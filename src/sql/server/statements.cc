@@ -28,6 +28,13 @@ SqlResult<Json> refuse(Session&, const Statement& statement) {
   return invalid("Send SELECT and PRINT to /query or /query-stream.", statement.position);
 }
 
+// A materialized view is always being refreshed, but tools that manage views ask for it.
+SqlResult<Json> refresh_view(Session& session, const Statement& statement) {
+  HW_ASSIGN(const SourcePtr source, session.rights().require_source(statement.name, statement.position));
+  if (source->is_view) return Json();
+  return invalid(quote_identifier(source->name) + " is not a materialized view.", statement.position);
+}
+
 Handler handler_of(Kind kind) {
   static const std::map<Kind, Handler> handlers = {{Kind::insert_values, insert_values},
                                                    {Kind::delete_rows, delete_rows},
@@ -51,6 +58,7 @@ Handler handler_of(Kind kind) {
                                                    {Kind::describe_connector, describe_connector},
                                                    {Kind::create_connector, create_connector},
                                                    {Kind::drop_connector, drop_connector},
+                                                   {Kind::refresh_view, refresh_view},
                                                    {Kind::assert_topic, assert_topic},
                                                    {Kind::assert_schema, assert_schema}};
   if (is_command(kind)) return run_command;

@@ -1,6 +1,7 @@
 #include "sql/server/system_tables.h"
 
 #include <algorithm>
+#include <set>
 
 #include "sql/pgwire/catalog/system_catalog.h"
 #include "sql/server/conditions.h"
@@ -23,9 +24,27 @@ SqlResult<void> add_sources(const Session& session, bool needs_rights, pg::Snaps
   const auto reads = session.user->may_each(api::AclOperation::read, api::AclResource::topic, topics);
   const auto writes = session.user->may_each(api::AclOperation::write, api::AclResource::topic, topics);
   if (!reads || !writes) return unavailable((reads ? writes : reads).error().text);
-  for (std::size_t i = 0; i < sources.size(); ++i)
-    snapshot.add({sources[i], needs_rights && (*reads)[i], needs_rights && (*writes)[i]},
-                 session.engine().source_owner(sources[i]->name));
+  const Engine& engine = session.engine();
+  for (const std::string& schema : engine.catalog().schemas) snapshot.add_schema(schema, engine.schema_owner(schema));
+  std::set<std::string> readable;
+  for (std::size_t i = 0; i < sources.size(); ++i) {
+    const std::string& name = sources[i]->name;
+    if (needs_rights && (*reads)[i]) readable.insert(name);
+    snapshot.add({.source = sources[i],
+                  .may_read = readable.contains(name),
+                  .may_write = needs_rights && (*writes)[i],
+                  .inputs = sources[i]->is_view ? engine.inputs_of(name) : std::set<std::string>()},
+                 engine.source_owner(name));
+  }
+  HW_ASSIGN(const auto views, session.rights().visible_views());
+  for (const auto& view : views) {
+    const std::string& name = view->shape->name;
+    snapshot.add({.source = view->shape,
+                  .may_read = needs_rights && std::ranges::includes(readable, engine.catalog().sources_behind(name)),
+                  .view = view,
+                  .inputs = view->inputs},
+                 engine.source_owner(name));
+  }
   HW_ASSIGN(const DefinedFunctions functions, session.visible_functions());
   snapshot.add(functions);
   snapshot.answer_of = std::bind_front(answer_of, session);
@@ -61,6 +80,8 @@ SqlResult<void> check_named_sources(Session& session, const Statement& statement
     HW_TRY(create_processing_log_stream(session, {{statement.text}}));
   }
   if (!session.system) return session.rights().check_names(statement);
+  for (const NameUse& input : statement.inputs)
+    if (defined().views.contains(input.name)) HW_TRY(session.rights().require_relation(input.name, statement.position));
   for (const Relation& source : named) HW_TRY(session.rights().require_source(source.name, source.position));
   return {};
 }

@@ -39,7 +39,18 @@ std::int64_t read_duration(TokenCursor& in);
 SortItem read_sort_item(TokenCursor& in, ExprPtr expr);
 bool at_query(const TokenCursor& in);
 enum class QueryPlace : std::uint8_t { select, view, other_definition };
-Query read_query(TokenCursor& in, QueryPlace place);
+// Sets `query`, `query_span`, `inputs` and `expands_views`.
+void read_query(TokenCursor& in, QueryPlace place, const ViewLookup& views, Statement& out);
+
+// `[[database.]schema.]name`. Every name of a database means the same catalog, as it does in a login.
+struct QualifiedName {
+  std::string schema;  // empty for public
+  std::string name;
+  bool is_bare = true;
+
+  std::string full() const { return schema.empty() ? name : schema + '.' + name; }
+};
+QualifiedName read_qualified_name(TokenCursor& in);
 
 // row_count.cc
 // The constant after LIMIT, OFFSET or FETCH FIRST. Nothing stands for NULL.

@@ -213,12 +213,15 @@ bool has_result_clauses(const Query& query) {
   return !query.order_by.empty() || query.emit != Emit::none || query.limit || query.offset;
 }
 
-// Replaces the names that WITH and WINDOW define by their definitions.
+// Replaces plain views, and the names that WITH and WINDOW define, by their definitions.
 class QueryParser {
  public:
-  explicit QueryParser(TokenCursor& in) : in_(in) {
+  QueryParser(TokenCursor& in, const ViewLookup& views) : in_(in), views_(views) {
     enclosing_.read_subquery = [this] { return tested_subquery(); };
   }
+
+  const std::vector<NameUse>& inputs() const { return inputs_; }
+  bool expands_views() const { return expands_views_; }
 
   Query statement(QueryPlace place) {
     const bool is_view = place == QueryPlace::view;
@@ -425,15 +428,21 @@ class QueryParser {
     });
   }
 
+  std::string limit_advice() const {
+    return expands_views_ ? " Those of the views that it reads count too. Make one of them a MATERIALIZED VIEW." : "";
+  }
+
   void count_subqueries(std::size_t count, Position at) {
     subqueries_ += count;
     if (subqueries_ > max_subqueries)
-      in_.unsupported("A query may have at most " + std::to_string(max_subqueries) + " subqueries.", at);
+      in_.unsupported("A query may have at most " + std::to_string(max_subqueries) + " subqueries." + limit_advice(),
+                      at);
   }
 
   void check_nesting(std::size_t nesting, Position at) {
     if (nesting > max_subquery_nesting)
-      in_.unsupported("Subqueries may be nested at most " + std::to_string(max_subquery_nesting) + " deep.", at);
+      in_.unsupported(
+          "Subqueries may be nested at most " + std::to_string(max_subquery_nesting) + " deep." + limit_advice(), at);
   }
 
   // After the opening parenthesis.
@@ -445,6 +454,28 @@ class QueryParser {
     auto result = std::make_shared<Query>(query(false));
     --nesting_;
     in_.expect(")");
+    return result;
+  }
+
+  // It counts towards the limits of the statement, but sees none of its names.
+  std::shared_ptr<const Query> view_query(const std::string& text, Position at) {
+    expands_views_ = true;
+    count_subqueries(1, at);
+    check_nesting(nesting_ + 1, at);
+    if (in_.error()) return std::make_shared<Query>();
+    TokenCursor in(text);
+    in.place_at(at);
+    QueryParser view(in, views_);
+    view.expands_views_ = true;
+    view.subqueries_ = subqueries_;
+    view.nesting_ = nesting_ + 1;
+    view.tested_nesting_ = tested_nesting_;
+    auto result = std::make_shared<Query>(view.query(false));
+    in.expect_end();
+    if (const auto& error = in.error()) in_.fail(*error);
+    subqueries_ = view.subqueries_;
+    if (view.constant_rows_) constant_rows_ = view.constant_rows_;
+    if (view.recursion_) recursion_ = view.recursion_;
     return result;
   }
 
@@ -520,13 +551,14 @@ class QueryParser {
       relation.query = subquery();
       return relation;
     }
-    relation.name = in_.identifier();
-    if ((relation.name == "PG_CATALOG" || relation.name == "INFORMATION_SCHEMA") && in_.accept(".")) {
-      relation.alias = in_.identifier();
-      relation.name += '.' + relation.alias;
-    }
+    const std::size_t begin = in_.offset();
+    const QualifiedName name = read_qualified_name(in_);
+    if (!name.is_bare && in_.peek().is("("))
+      in_.unsupported("A function with a schema other than public is not supported.", relation.position);
+    relation.name = name.full();
+    relation.alias = name.name;
     const auto named = std::find_if(names_.rbegin(), names_.rend(),
-                                    [&](const Named& it) { return it.relation.name == relation.name; });
+                                    [&](const Named& it) { return name.is_bare && it.relation.name == name.name; });
     if (named != names_.rend()) {
       if (named->is_used && !named->relation.query)
         in_.unsupported("A recursive query can read itself only once.", relation.position);
@@ -534,6 +566,12 @@ class QueryParser {
       relation.query = named->relation.query;
       relation.is_recursive = named->relation.is_recursive;
       relation.column_names = named->relation.column_names;
+      return relation;
+    }
+    inputs_.push_back({.name = relation.name, .span = {begin, in_.end_offset()}, .is_within_with = !names_.empty()});
+    if (const std::string* text = views_ && !in_.error() ? views_(relation.name) : nullptr) {
+      relation.query = view_query(*text, relation.position);
+      relation.name.clear();
     }
     return relation;
   }
@@ -555,7 +593,7 @@ class QueryParser {
     skip_argument_name("TIMECOL");
     const bool has_descriptor = accept_function("DESCRIPTOR");
     TableWindow window{rewrite(expression(), [&](const ExprPtr& expr) {
-      const bool is_own = expr->kind == ExprKind::column && expr->qualifier == relation.name;
+      const bool is_own = expr->kind == ExprKind::column && expr->qualifier == relation.alias;
       return is_own ? make_column("", expr->text, expr->position) : nullptr;
     })};
     if (has_descriptor) in_.expect(")");
@@ -665,12 +703,19 @@ class QueryParser {
   }
 
   Relation relation() {
+    const std::size_t input = inputs_.size();
     Relation relation = unaliased_relation();
+    const bool has_name = !relation.unnest && !relation.alias.empty();
+    const std::size_t end = in_.end_offset();
+    default_alias_ = has_name ? relation.alias : relation.name;
     if (relation.unnest && in_.peek(1).is("ORDINALITY") && in_.accept("WITH", "ORDINALITY"))
       relation.ordinality = "ORDINALITY";
     read_as_of(relation);
     has_cross_as_alias_ = in_.peek().is("CROSS") && in_.peek(1).is("JOIN");
-    if (std::string alias = read_alias(in_); !alias.empty()) relation.alias = std::move(alias);
+    const std::string alias = read_alias(in_);
+    if (!alias.empty()) relation.alias = alias;
+    if (has_name && input < inputs_.size() && (alias.empty() || has_cross_as_alias_ || relation.window))
+      inputs_[input].alias_offset = end;
     if (relation.alias.empty()) relation.alias = relation.name;
     if (relation.query && !relation.alias.empty() && in_.peek().is("(")) {
       relation.column_names = read_column_names(in_);
@@ -693,13 +738,11 @@ class QueryParser {
     const bool follows_cross = std::exchange(has_cross_as_alias_, false);
     const auto kind = read_join_kind(in_);
     if (!kind) return false;
+    const std::string left_alias = default_alias_;
     Join join{.kind = *kind, .right = relation()};
     // In `a CROSS JOIN b ON ...`, CROSS is the alias of a, as it is in ksqlDB.
     if (follows_cross && !in_.peek().is("ON") && !in_.peek().is("WITHIN")) {
-      Relation& left = query.joins.empty() ? query.from : query.joins.back().right;
-      left.alias = left.name.starts_with("PG_CATALOG.") || left.name.starts_with("INFORMATION_SCHEMA.")
-                       ? left.name.substr(left.name.find('.') + 1)
-                       : left.name;
+      (query.joins.empty() ? query.from : query.joins.back().right).alias = left_alias;
     } else if (in_.peek().is("USING")) {
       in_.take();
       join.using_columns = read_column_names(in_);
@@ -786,8 +829,12 @@ class QueryParser {
   }
 
   TokenCursor& in_;
+  const ViewLookup& views_;
   EnclosingQuery enclosing_;
-  std::vector<Named> names_;  // the innermost last
+  std::vector<NameUse> inputs_;
+  bool expands_views_ = false;
+  std::string default_alias_;  // of the last relation
+  std::vector<Named> names_;   // the innermost last
   std::size_t subqueries_ = 0;
   std::size_t nesting_ = 0;
   std::size_t window_uses_ = 0;
@@ -837,6 +884,24 @@ bool at_query(const TokenCursor& in) {
           (in.peek(first + 2).is("AS") || in.peek(first + 2).is("(")));
 }
 
-Query read_query(TokenCursor& in, QueryPlace place) { return QueryParser(in).statement(place); }
+void read_query(TokenCursor& in, QueryPlace place, const ViewLookup& views, Statement& out) {
+  QueryParser parser(in, views);
+  const std::size_t begin = in.offset();
+  out.query = std::make_shared<Query>(parser.statement(place));
+  out.query_span = {begin, in.end_offset()};
+  out.inputs = parser.inputs();
+  out.expands_views = parser.expands_views();
+}
+
+QualifiedName read_qualified_name(TokenCursor& in) {
+  QualifiedName result{.name = in.identifier()};
+  for (int parts = 1; parts < 3 && in.peek().is("."); ++parts) {
+    in.take();
+    result.schema = std::exchange(result.name, in.identifier());
+    result.is_bare = false;
+  }
+  if (result.schema == "PUBLIC") result.schema.clear();
+  return result;
+}
 
 }  // namespace highwater::sql

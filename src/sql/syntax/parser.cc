@@ -37,7 +37,7 @@ std::vector<ColumnDefinition> read_columns(TokenCursor& in) {
 // Each function reads the rest of a statement after its first word, and returns its kind.
 class StatementParser {
  public:
-  StatementParser(TokenCursor& in, Statement& out) : in_(in), out_(out) {}
+  StatementParser(TokenCursor& in, Statement& out, const ViewLookup& views) : in_(in), out_(out), views_(views) {}
 
   void parse() {
     out_.position = in_.position();
@@ -48,8 +48,6 @@ class StatementParser {
   using Kind = StatementKind;
 
   Kind statement() {
-    if (in_.peek().is("REFRESH"))
-      in_.unsupported("A view is updated continuously and needs no REFRESH.", in_.position());
     if (in_.accept("CREATE")) return create();
     if (in_.accept("INSERT", "INTO")) return insert();
     if (in_.accept("DELETE", "FROM")) return delete_rows();
@@ -67,6 +65,7 @@ class StatementParser {
     if (in_.accept("UNDEFINE")) return assignment(Kind::undefine, variable_name());
     if (in_.accept("PRINT")) return print();
     if (in_.accept("ASSERT")) return assertion();
+    if (in_.accept("REFRESH")) return refresh();
     if (in_.accept("RUN", "SCRIPT")) {
       out_.value = in_.string();
       return Kind::run_script;
@@ -78,10 +77,10 @@ class StatementParser {
   }
 
   Kind query(Kind kind) {
-    const QueryPlace place = kind == Kind::select ? QueryPlace::select
-                             : out_.is_view       ? QueryPlace::view
-                                                  : QueryPlace::other_definition;
-    out_.query = std::make_shared<Query>(read_query(in_, place));
+    const QueryPlace place = kind == Kind::select || kind == Kind::create_view ? QueryPlace::select
+                             : out_.is_view                                    ? QueryPlace::view
+                                                                               : QueryPlace::other_definition;
+    read_query(in_, place, views_, out_);
     return kind;
   }
 
@@ -90,10 +89,32 @@ class StatementParser {
     out_.name = in_.identifier();
   }
 
-  void new_name() {
+  void source_name() {
+    out_.position = in_.position();
+    const std::size_t begin = in_.offset();
+    const QualifiedName name = read_qualified_name(in_);
+    out_.name = name.full();
+    out_.schema = name.schema;
+    out_.name_span = {begin, in_.end_offset()};
+  }
+
+  void if_not_exists() {
     out_.conditional = in_.accept("IF", "NOT");
     if (out_.conditional) in_.expect("EXISTS");
+  }
+
+  void new_name() {
+    if_not_exists();
     name();
+  }
+
+  void column_names() {
+    if (!in_.accept("(")) return;
+    do {
+      const Position at = in_.position();
+      out_.columns.push_back({.name = in_.identifier(), .position = at});
+    } while (in_.accept(","));
+    in_.expect(")");
   }
 
   std::string variable_name() {
@@ -156,10 +177,21 @@ class StatementParser {
       out_.type = std::make_shared<TypeName>(read_declared_type(in_));
       return Kind::create_type;
     }
+    if (in_.accept("SCHEMA")) {
+      new_name();
+      return Kind::create_schema;
+    }
     out_.or_replace = in_.accept("OR", "REPLACE");
+    if (in_.accept("VIEW")) {
+      source_name();
+      column_names();
+      in_.expect("AS");
+      return query(Kind::create_view);
+    }
     if (in_.accept("FUNCTION")) return function();
     if (materialized_view()) {
-      new_name();
+      if_not_exists();
+      source_name();
       properties();
       in_.expect("AS");
       return query(Kind::create_as_select);
@@ -174,7 +206,8 @@ class StatementParser {
     if (out_.value == "SINK") in_.unexpected("CREATE SINK CONNECTOR");
     out_.read_only = !std::exchange(out_.value, {}).empty();
     if (!source_kind()) in_.unexpected();
-    new_name();
+    if_not_exists();
+    source_name();
     if (in_.accept("(")) {
       out_.columns = read_columns(in_);
       in_.expect(")");
@@ -207,24 +240,25 @@ class StatementParser {
     return Kind::create_function;
   }
 
+  Kind refresh() {
+    if (!materialized_view()) in_.unexpected();
+    if (!at_last_word()) in_.accept("CONCURRENTLY");
+    source_name();
+    return Kind::refresh_view;
+  }
+
   Kind delete_rows() {
-    name();
+    source_name();
     in_.expect("WHERE");
     out_.body = read_expression(in_);
     return Kind::delete_rows;
   }
 
   Kind insert() {
-    name();
+    source_name();
     properties();
     if (!out_.properties.empty() || at_query(in_)) return query(Kind::insert_select);
-    if (in_.accept("(")) {
-      do {
-        const Position at = in_.position();
-        out_.columns.push_back({.name = in_.identifier(), .position = at});
-      } while (in_.accept(","));
-      in_.expect(")");
-    }
+    column_names();
     in_.expect("VALUES");
     do {
       constexpr std::size_t max_rows = 10'000;
@@ -248,20 +282,35 @@ class StatementParser {
       kind = Kind::drop_function;
     } else if (in_.accept("CONNECTOR")) {
       kind = Kind::drop_connector;
+    } else if (in_.accept("VIEW")) {
+      kind = Kind::drop_view;
+    } else if (in_.accept("SCHEMA")) {
+      kind = Kind::drop_schema;
     } else if (!materialized_view() && !source_kind()) {
       in_.unexpected();
     }
     out_.conditional = in_.accept("IF", "EXISTS");
-    name();
+    const bool has_schema = kind == Kind::drop_source || kind == Kind::drop_view;
+    has_schema ? source_name() : name();
     if (kind == Kind::drop_function) out_.name = upper_case(out_.name);
     out_.delete_topic = kind == Kind::drop_source && in_.accept("DELETE", "TOPIC");
+    if (has_schema || kind == Kind::drop_schema) out_.cascades = !in_.accept("RESTRICT") && in_.accept("CASCADE");
     return kind;
   }
 
   Kind alter() {
     if (in_.accept("SYSTEM")) return assignment(Kind::alter_system, in_.string());
-    if (!materialized_view() && !source_kind()) in_.unexpected();
-    name();
+    const bool is_plain_view = in_.accept("VIEW");
+    if (!is_plain_view && !materialized_view() && !source_kind()) in_.unexpected();
+    out_.conditional = in_.peek(1).is("EXISTS") && in_.accept("IF", "EXISTS");
+    source_name();
+    if (in_.accept("RENAME", "TO")) {
+      out_.value = in_.identifier();
+      return Kind::rename_view;
+    }
+    if (is_plain_view || out_.conditional) in_.unexpected("RENAME TO");
+    if (out_.is_view && in_.accept("PAUSE")) return Kind::pause;
+    if (out_.is_view && in_.accept("RESUME")) return Kind::resume;
     if (in_.accept("SET", "(")) {
       property_list();
       return Kind::alter_source;
@@ -309,7 +358,7 @@ class StatementParser {
         extended(kind);  // older scripts put it before the name
       }
     }
-    name();
+    kind == Kind::describe_source ? source_name() : name();
     return kind == Kind::describe_source ? extended(kind) : kind;
   }
 
@@ -317,7 +366,8 @@ class StatementParser {
     const Token& first = in_.peek();
     if (at_query(in_) || first.is("CREATE") || first.is("INSERT")) {
       auto inner = std::make_shared<Statement>();
-      StatementParser(in_, *inner).parse();
+      inner->start = first.position;
+      StatementParser(in_, *inner, views_).parse();
       inner->text.assign(first.text.begin(), in_.peek().text.end());
       out_.inner = std::move(inner);
     } else {
@@ -369,6 +419,7 @@ class StatementParser {
 
   TokenCursor& in_;
   Statement& out_;
+  const ViewLookup& views_;
 };
 
 template <class T>
@@ -380,14 +431,46 @@ SqlResult<T> complete(TokenCursor& in, T value) {
 
 }  // namespace
 
-SqlResult<Statement> parse_statement(const StatementText& source, const Variables* variables) {
+SqlResult<Statement> parse_statement(const StatementText& source, const Variables* variables, const ViewLookup& views) {
   HW_ASSIGN(const std::string text,
             variables != nullptr ? substitute_variables(source, *variables) : std::string(source.text));
   TokenCursor in(text, source.start);
-  Statement statement{.text = text};
-  StatementParser(in, statement).parse();
+  Statement statement{.text = text, .start = source.start};
+  StatementParser(in, statement, views).parse();
   in.accept(";");
   return complete(in, std::move(statement));
+}
+
+SqlResult<std::string> with_renamed_view(std::string_view script, const std::string& from, const std::string& schema,
+                                         const std::string& to) {
+  const std::string name = (schema.empty() ? "" : quote_identifier(schema) + '.') + quote_identifier(to);
+  // The columns of a reader may have the earlier name as their qualifier.
+  const std::string alias = " AS " + quote_identifier(from.substr(schema.empty() ? 0 : schema.size() + 1)) + ' ';
+  std::string result;
+  for (const StatementText& part : split_statements(script)) {
+    HW_ASSIGN(const Statement statement, parse_statement(part));
+    std::vector<std::pair<TextSpan, std::string>> edits;
+    if (statement.name == from) edits.emplace_back(statement.name_span, name);
+    for (const NameUse& use : statement.inputs) {
+      if (use.name != from) continue;
+      if (use.alias_offset.value_or(use.span.end) != use.span.end)
+        return invalid("A query reads it through TUMBLE or HOP.");
+      edits.emplace_back(
+          use.span, (use.is_within_with && schema.empty() ? "PUBLIC." : "") + name + (use.alias_offset ? alias : ""));
+    }
+    if (!result.empty()) result += '\n';
+    std::size_t copied = 0;
+    for (const auto& [span, text] : edits) {
+      result.append(statement.text, copied, span.begin - copied);
+      // A quoted name may touch the words around it.
+      if (!result.ends_with(' ')) result += ' ';
+      result += text;
+      copied = span.end;
+      if (copied < statement.text.size() && statement.text[copied] > '@') result += ' ';
+    }
+    result.append(statement.text, copied);
+  }
+  return result;
 }
 
 SqlResult<ExprPtr> parse_expression(std::string_view text) {

@@ -4,6 +4,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <span>
 #include <string>
@@ -30,8 +31,17 @@ struct StatementText {
 // Never fails: parse_statement() reports what is wrong with each part.
 std::vector<StatementText> split_statements(std::string_view script);
 
-// The final semicolon is optional. Without `variables`, ${name} is not substituted.
-SqlResult<Statement> parse_statement(const StatementText& source, const Variables* variables = nullptr);
+// Returns the query of the plain view with that name, or null.
+using ViewLookup = std::function<const std::string*(const std::string& name)>;
+
+// The final semicolon is optional. Without `variables`, ${name} is not substituted. Each of the `views` becomes a
+// subquery.
+SqlResult<Statement> parse_statement(const StatementText& source, const Variables* variables = nullptr,
+                                     const ViewLookup& views = {});
+
+// The statements with another name for a view that they define or read. `to` is the new name without its schema.
+SqlResult<std::string> with_renamed_view(std::string_view script, const std::string& from, const std::string& schema,
+                                         const std::string& to);
 
 SqlResult<ExprPtr> parse_expression(std::string_view text);
 SqlResult<TypeName> parse_type(std::string_view text);

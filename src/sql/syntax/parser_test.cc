@@ -113,13 +113,16 @@ TEST_CASE("every kind of statement parses") {
     DROP TABLE IF EXISTS t DELETE TOPIC; ALTER STREAM s ADD COLUMN a INT, ADD b INT;
     CREATE TYPE p AS STRUCT<a MAP<STRING, ARRAY<DECIMAL(4, 2)>>>; DROP TYPE p; -- a comment;
     CREATE OR REPLACE FUNCTION f(a INT, b ARRAY<p>) RETURNS INT RETURN a + 1; DROP FUNCTION IF EXISTS f;
+    CREATE OR REPLACE VIEW m.v (a) AS SELECT 1; DROP VIEW IF EXISTS db.m.v CASCADE; ALTER TABLE m.v RENAME TO w;
+    CREATE SCHEMA IF NOT EXISTS m; DROP SCHEMA m RESTRICT;
     TERMINATE ALL; PAUSE q; RESUME q; ALTER SYSTEM 'a'='b'; SELECT a->*, t.* FROM t; EXPLAIN SELECT 1 FROM t;
     SET 'a'='b'; UNSET 'a'; DEFINE a='b'; UNDEFINE a; /* another; */ LIST TABLES EXTENDED; SHOW ALL TOPICS;
     SHOW QUERIES; SHOW FUNCTIONS; SHOW PROPERTIES; SHOW TYPES; SHOW VARIABLES; SHOW SINK CONNECTORS;
     SHOW CONNECTOR PLUGINS; DESCRIBE s EXTENDED; DESCRIBE STREAMS; DESCRIBE FUNCTION abs; DESCRIBE CONNECTOR c;
     CREATE SINK CONNECTOR c WITH ("a.b"='c'); DROP CONNECTOR c; PRINT my-topic.v1 FROM BEGINNING INTERVAL 2 LIMIT 3;
-    RUN SCRIPT 'f'; ASSERT NOT EXISTS TOPIC t TIMEOUT 1 SECOND; ASSERT SCHEMA SUBJECT 's' ID 1;)");
-  REQUIRE(parts.size() == std::to_underlying(StatementKind::assert_schema) + 1);
+    RUN SCRIPT 'f'; ASSERT NOT EXISTS TOPIC t TIMEOUT 1 SECOND; ASSERT SCHEMA SUBJECT 's' ID 1;
+    REFRESH MATERIALIZED VIEW CONCURRENTLY v;)");
+  REQUIRE(parts.size() == std::to_underlying(StatementKind::refresh_view) + 1);
   for (std::size_t i = 0; i < parts.size(); ++i) {
     const auto statement = parse_statement(parts[i]);
     REQUIRE_MESSAGE(statement, outcome(parts[i].text));
@@ -167,7 +170,7 @@ TEST_CASE("an error explains the syntax of other dialects") {
   CHECK(outcome("SELECT a FROM s NATURAL JOIN t;").contains("USING"));
   CHECK(outcome("SELECT a FROM s JOIN t u USING a;").contains("USING (x)"));
   CHECK(outcome("SELECT a FROM TABLE(CUMULATE(TABLE s));").contains("TUMBLE, HOP and UNNEST"));
-  CHECK(outcome("CREATE VIEW v AS SELECT a FROM s;").contains("CREATE MATERIALIZED VIEW name AS"));
+  CHECK(outcome("ALTER VIEW v OWNER TO a;").contains("Write RENAME TO"));
   CHECK(parse_statement({"CREATE OR REPLACE MATERIALIZED VIEW v WITH (a=1) AS SELECT a FROM s;"}).value().is_view);
   CHECK(parse_statement({"DROP MATERIALIZED VIEW IF EXISTS v DELETE TOPIC;"}).value().is_view);
   CHECK(outcome("CREATE STREAM s AS SELECT 1;").contains("Only a pull query"));

@@ -184,12 +184,17 @@ enum class StatementKind : std::uint8_t {
   insert_select,       // name, properties, query
   insert_values,       // name, columns (names only), rows
   delete_rows,         // name, body: the condition
-  drop_source,         // source_kind, name, conditional, delete_topic
+  drop_source,         // source_kind, name, conditional, delete_topic, cascades
   alter_source,        // source_kind, name, columns
   create_type,         // name, type, conditional
   drop_type,           // name, conditional
   create_function,     // name, columns: the parameters; type: the result; body, or_replace, conditional
   drop_function,       // name, conditional
+  create_view,         // name, columns (names only), query, query_span, or_replace
+  drop_view,           // name, conditional, cascades
+  rename_view,         // name, value: the new name without its schema; conditional
+  create_schema,       // name, conditional
+  drop_schema,         // name, conditional, cascades
   terminate,           // name or all
   pause,               // name or all
   resume,              // name or all
@@ -219,12 +224,27 @@ enum class StatementKind : std::uint8_t {
   run_script,          // value
   assert_topic,        // name (as written), properties, negated, timeout
   assert_schema,       // name: the subject or empty; schema_id, negated, timeout
+  refresh_view,        // name
+};
+
+// Offsets in the text of a statement.
+struct TextSpan {
+  std::size_t begin = 0;
+  std::size_t end = 0;
+};
+
+// A place where a statement reads a source or a plain view by its name.
+struct NameUse {
+  std::string name;
+  TextSpan span;
+  std::optional<std::size_t> alias_offset = {};  // of a missing alias; after TUMBLE or HOP, of any
+  bool is_within_with = false;                   // a name of WITH could hide another name there
 };
 
 struct Statement {
   StatementKind kind = StatementKind::select;
-  std::string text;  // as written, after variable substitution, with its semicolon
-  std::string name;
+  std::string text;   // as written, after variable substitution, with its semicolon
+  std::string name;   // outside the schema public, that of a source or view is "SCHEMA.NAME"
   Position position;  // of the name, or else of the statement
   std::string value;
   SourceKind source_kind = SourceKind::stream;
@@ -248,6 +268,13 @@ struct Statement {
   bool extended = false;
   bool from_beginning = false;
   bool negated = false;
+  bool cascades = false;
+  Position start = {1, 1};
+  std::string schema = {};  // that was written before the name; empty for public
+  TextSpan name_span = {};
+  TextSpan query_span = {};
+  std::vector<NameUse> inputs = {};  // as written, whereas `query` has the queries of plain views in their places
+  bool expands_views = false;
 };
 
 // SQL text that parses to the same tree.

@@ -47,7 +47,7 @@ std::string_view dialect_hint(const Token* previous, const Token& token) {
 
 }  // namespace
 
-TokenCursor::TokenCursor(std::string_view text, Position start) {
+TokenCursor::TokenCursor(std::string_view text, Position start) : text_(text) {
   const bool too_long = text.size() > max_statement_bytes;
   Lexer lexer(too_long ? std::string_view() : text, start);
   do {
@@ -63,6 +63,20 @@ const Token& TokenCursor::take() {
   if (token.kind != TokenKind::end) ++next_;
   tried_.clear();
   return token;
+}
+
+std::size_t TokenCursor::offset() const {
+  return peek().kind == TokenKind::end ? text_.size() : static_cast<std::size_t>(peek().text.data() - text_.data());
+}
+
+std::size_t TokenCursor::end_offset() const {
+  if (next_ == 0) return 0;
+  const std::string_view last = tokens_[next_ - 1].text;
+  return static_cast<std::size_t>(last.data() - text_.data()) + last.size();
+}
+
+void TokenCursor::place_at(Position position) {
+  for (Token& token : tokens_) token.position = position;
 }
 
 bool TokenCursor::accept(std::string_view expected) {
@@ -156,8 +170,10 @@ void TokenCursor::unsupported(std::string text, Position where) {
   next_ = tokens_.size() - 1;
 }
 
-void TokenCursor::fail(std::string text, Position where, ErrorKind kind) {
-  if (!error_) error_ = Error{kind, std::move(text), where};
+void TokenCursor::fail(std::string text, Position where, ErrorKind kind) { fail(Error{kind, std::move(text), where}); }
+
+void TokenCursor::fail(Error error) {
+  if (!error_) error_ = std::move(error);
   next_ = tokens_.size() - 1;
 }
 

@@ -20,6 +20,11 @@ class TokenCursor {
   const Token& peek(std::size_t ahead = 0) const;
   Position position() const { return peek().position; }
   const Token& take();
+  // In the text: where the next token begins, and where the last one that was taken ends.
+  std::size_t offset() const;
+  std::size_t end_offset() const;
+  // For a text that the user has not written here, so that errors point at what stands for it.
+  void place_at(Position position);
 
   // Keywords and symbols that were tried at a token are what an error there lists as expected.
   bool accept(std::string_view expected);
@@ -37,11 +42,13 @@ class TokenCursor {
   void fail(std::string text, Position where, ErrorKind kind = ErrorKind::syntax);
   // For valid PostgreSQL. The text names the construct.
   void unsupported(std::string text, Position where);
+  void fail(Error error);
   const std::optional<Error>& error() const { return error_; }
 
  private:
   std::string hint() const;
 
+  std::string_view text_;
   std::vector<Token> tokens_;
   std::size_t next_ = 0;
   std::vector<std::string_view> tried_;

@@ -23,10 +23,8 @@ struct Construct {
   std::string_view begin = {};  // a pattern for the start of the statement
 };
 
-constexpr std::string_view use_create_view =
-    "{} is not supported. Write CREATE MATERIALIZED VIEW name AS SELECT ..., or name the query in a WITH clause.";
 constexpr std::string_view bare_text = "{} is not supported.";
-constexpr std::string_view other_schema = "A name with a schema other than public is not supported.";
+constexpr std::string_view other_schema = "A name with a schema other than public is not supported here.";
 constexpr std::string_view row_lock = "FOR UPDATE and FOR SHARE are not supported, because there are no row locks.";
 constexpr std::string_view typed_string = "A type name before a string is not supported. Write CAST('...' AS type).";
 constexpr std::string_view interval_fields =
@@ -50,8 +48,9 @@ constexpr Construct constructs[] = {
      "{} is not supported. Records cannot be changed. To replace a row of a table, INSERT one with the same key."},
     {"^ ANALYZE|ANALYSE|CALL|CHECKPOINT|CLUSTER|DO|GRANT|LOAD|LOCK|REINDEX|REVOKE|TRUNCATE|VACUUM", bare_text},
     {"^ COMMENT|IMPORT|REASSIGN|SECURITY ON|FOREIGN|OWNED|LABEL", bare_text},
-    {"^ CREATE VIEW", use_create_view},
-    {"^ CREATE OR REPLACE VIEW", use_create_view},
+    {"@ WITH (|CHECK|LOCAL|CASCADED", "Options of a plain view are not supported.", "CREATE VIEW"},
+    {"AUTHORIZATION", "AUTHORIZATION is not supported. A schema belongs to its creator.", "CREATE SCHEMA"},
+    {"^ ALTER SCHEMA", bare_text},
     {"^ CREATE TEMP|TEMPORARY|UNLOGGED|GLOBAL|LOCAL|RECURSIVE", bare_text},
     {"^ CREATE OR REPLACE "
      "TEMP|TEMPORARY|RECURSIVE|AGGREGATE|CONSTRAINT|LANGUAGE|PROCEDURE|RULE|TRANSFORM|TRIGGER|TRUSTED",
@@ -60,14 +59,16 @@ constexpr Construct constructs[] = {
      "METHOD|TRIGGER|CONVERSION|PRIVILEGES|TABLE|DATA|OBJECT|LANGUAGE|PROCEDURAL|SEARCH|INDEX",
      bare_text},
     {"^ CREATE|ALTER|DROP AGGREGATE|CAST|COLLATION|CONVERSION|DATABASE|DOMAIN|EXTENSION|GROUP|INDEX|LANGUAGE|OPERATOR|"
-     "OWNED|POLICY|PROCEDURE|PUBLICATION|ROLE|ROUTINE|RULE|SCHEMA|SEQUENCE|SERVER|STATISTICS|SUBSCRIPTION|TABLESPACE|"
+     "OWNED|POLICY|PROCEDURE|PUBLICATION|ROLE|ROUTINE|RULE|SEQUENCE|SERVER|STATISTICS|SUBSCRIPTION|TABLESPACE|"
      "TRANSFORM|TRIGGER|USER",
      bare_text},
     {"^ CREATE TYPE name AS ENUM|RANGE|(", type_form},
     {"^ CREATE TYPE name (|end", type_form},
-    {"^ DROP VIEW", "DROP VIEW is not supported. Write DROP MATERIALIZED VIEW."},
-    {"^ ALTER FUNCTION|TYPE|VIEW", bare_text},
-    {"^ ALTER MATERIALIZED VIEW", "{} is not supported. Write CREATE OR REPLACE MATERIALIZED VIEW."},
+    {"^ ALTER FUNCTION|TYPE", bare_text},
+    {"^ ALTER VIEW", "This form of ALTER VIEW is not supported. Write RENAME TO, or CREATE OR REPLACE VIEW."},
+    {"^ ALTER MATERIALIZED VIEW",
+     "This form of ALTER MATERIALIZED VIEW is not supported. Write RENAME TO, PAUSE, RESUME or SET (...), or CREATE "
+     "OR REPLACE MATERIALIZED VIEW."},
     {"^ ALTER SYSTEM SET|RESET", "{} is not supported. Write ALTER SYSTEM 'name' = 'value'."},
     {"^ EXPLAIN ANALYZE|ANALYSE|VERBOSE any any", explain_options},
     {"^ EXPLAIN ( ANALYZE|ANALYSE|VERBOSE|COSTS|SETTINGS|BUFFERS|WAL|TIMING|SUMMARY|FORMAT|GENERIC_PLAN",
@@ -178,7 +179,7 @@ constexpr Construct constructs[] = {
     {"@ CASCADE|RESTRICT", "DROP with {} is not supported.", "DROP"},
     {"@ ,", "DROP of several objects is not supported. Write one statement for each.", "DROP"},
     {"@ (", "DROP FUNCTION with a list of types is not supported. The name is enough.", "DROP FUNCTION"},
-    {"WITH NO|DATA", "WITH DATA and WITH NO DATA are not supported.", "CREATE"},
+    {"WITH NO|DATA", "WITH DATA and WITH NO DATA are not supported.", "CREATE|REFRESH"},
     {"^ CREATE MATERIALIZED VIEW name (", "A view's list of column names is not supported. Name them in its SELECT."},
     {"@ NOT NULL", "NOT NULL is not supported: any column may be NULL.", "CREATE"},
     {"(|, PRIMARY KEY (", "PRIMARY KEY (...) is not supported. Write PRIMARY KEY after the type of each column.",

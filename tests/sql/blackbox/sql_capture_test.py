@@ -91,8 +91,7 @@ class Capture(ResultsTest):
         self.ksql(INFERRED.splitlines()[0].replace("CREATE", "CREATE OR REPLACE") + view.format("", "ROUND(AVG(price), 2)"))
         self.assert_rows("SELECT mean FROM means;", [[2]])
         self.ksql("DROP MATERIALIZED VIEW means;")
-        self.assertIn("another KAFKA_TOPIC", self.refusal(view.format("", "COUNT(*)")))
-        self.ksql(view.format("WITH (kafka_topic='means2')", "COUNT(*)"))
+        self.assertIn("writes to topic 'MEANS_2'", self.ksql(view.format("", "COUNT(*)"))[0]["warnings"][0]["message"])
 
 
 @unittest.skipUnless(PROGRAMS, "PostgreSQL is not installed")

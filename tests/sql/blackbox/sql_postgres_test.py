@@ -81,7 +81,6 @@ class Statements(PostgresTest):
                 self.assertRegex(self.psql(text, "SELECT 7"), rf"(?s)ERROR:  {code}.*\n7$")
         line, caret = self.psql("SELECT 'é'; SELECT E'\\n', /* */ vv FROM public.coded").splitlines()[-2:]
         self.assertEqual(line.index("vv"), caret.index("^"))
-        self.assertRegex(self.psql("CREATE VIEW v AS SELECT 1", "REFRESH MATERIALIZED VIEW v"), "(?s)CREATE MATERIALIZED.*needs no REFRESH")
         self.assertIn("CODED", self.psql("SHOW STREAMS"))
 
     def create_misread_stream(self, name):

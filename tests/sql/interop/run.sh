@@ -25,6 +25,7 @@ if compgen -G '/usr/lib/postgresql/*/bin/postgres' > /dev/null; then
   step $python -m tests.sql.interop.package_chain
   step $python -m tests.sql.interop.postgres_drivers
   step $python -m tests.sql.interop.postgres_tools
+  step $python -m tests.sql.interop.dbt_project
   step $python -m tests.sql.interop.captured_view
   step $python -m tests.sql.interop.captured_answers
   step $python -m tests.sql.interop.captured_order

@@ -136,7 +136,7 @@ constexpr auto session_table = std::to_array<ScalarFunction>({
 
 Value describe_object(const sql::Call& call) {
   const Entry* entry = !call.has(1) || call.text(1) == "pg_class" ? source_at(call) : nullptr;
-  return entry != nullptr ? Value::string(entry->description()) : Value();
+  return entry != nullptr && !entry->view ? Value::string(entry->description()) : Value();
 }
 
 Value define_view(const sql::Call& call) {
@@ -152,7 +152,8 @@ Value define_index(const sql::Call& call) {
   if (column > 0) return Value::string(quote_name(swap_case(entry->columns()[column - 1].name)));
   std::string text = entry->index_definition();
   // The readable form omits the schema.
-  if (constexpr std::string_view schema = " ON public."; call.has(2) && call[2].as_bool())
+  if (constexpr std::string_view schema = " ON public.";
+      call.has(2) && call[2].as_bool() && entry->schema_oid == public_schema)
     text.replace(text.find(schema, quote_name(entry->key_name()).size()), schema.size(), " ON ");
   return Value::string(text);
 }
@@ -192,9 +193,9 @@ Value role_name(const sql::Call& call) {
 }
 
 Value is_visible(const sql::Call& call) {
-  const bool exists = snapshot_of(call).find_owner(call.integer(0)) != nullptr ||
-                      system_table_names().contains(static_cast<Oid>(call.integer(0)));
-  return exists ? Value::boolean(true) : Value();
+  if (const Entry* entry = snapshot_of(call).find_owner(call.integer(0)))
+    return Value::boolean(entry->schema_oid == public_schema);
+  return system_table_names().contains(static_cast<Oid>(call.integer(0))) ? Value::boolean(true) : Value();
 }
 
 // The relation must exist.
@@ -283,17 +284,18 @@ Value table_privilege(const sql::Call& call) {
 
 Value schema_privilege(const sql::Call& call) {
   const Value schema = object_at(call, call.args.size() - 2, oids::regnamespace);
-  const Value result =
-      is_granted(call, {{"usage", true}, {"create", schema.as_int() == public_schema && snapshot_of(call).may_create}});
-  return std::ranges::any_of(all_schemas, [&](const auto& it) { return it.first == schema.as_int(); }) ? result
-                                                                                                       : Value();
+  const auto oid = static_cast<Oid>(schema.as_int());
+  const bool is_system = oid == catalog_schema || oid == information_schema;
+  const Value result = is_granted(call, {{"usage", true}, {"create", !is_system && snapshot_of(call).may_create}});
+  return snapshot_of(call).schemas().contains(oid) ? result : Value();
 }
 
 Value database_privilege(const sql::Call& call) {
   const Value& database = call[call.args.size() - 2];
   if (database != database_name(call) && database != Value::int64(database_oid))
     return call.fail("There is no such database");
-  return is_granted(call, {{"connect", true}, {"create", false}, {"temp", false}, {"temporary", false}});
+  return is_granted(
+      call, {{"connect", true}, {"create", snapshot_of(call).may_create}, {"temp", false}, {"temporary", false}});
 }
 
 constexpr auto privilege_table = std::to_array<ScalarFunction>({

@@ -66,8 +66,12 @@ std::string Snapshot::Entry::key_text() const {
 }
 
 std::string Snapshot::Entry::index_definition() const {
-  return fmt::format("CREATE UNIQUE INDEX {} ON public.{} USING btree ({})", quote_name(key_name()), quote_name(name),
-                     key_text());
+  return fmt::format("CREATE UNIQUE INDEX {} ON {}.{} USING btree ({})", quote_name(key_name()), quote_name(schema),
+                     quote_name(name), key_text());
+}
+
+std::string Snapshot::Entry::qualified(std::string_view own) const {
+  return (schema_oid == public_schema ? "" : quote_name(schema) + '.') + quote_name(own);
 }
 
 std::string Snapshot::Entry::description() const {
@@ -83,12 +87,31 @@ Oid Snapshot::add_role(std::string_view name) {
   return role;
 }
 
+void Snapshot::add_schema(const std::string& name, std::string_view owner) {
+  Oid oid = oid_for(name + '.');
+  while (!schemas_.try_emplace(oid, swap_case(name)).second) ++oid;
+  own_schemas_[name + '.'] = oid;
+  schema_owners_[oid] = add_role(owner.substr(owner.starts_with("User:") ? 5 : 0));
+}
+
+Oid Snapshot::schema_owner(Oid schema) const {
+  return schema_owners_.contains(schema) ? schema_owners_.at(schema) : roles_.begin()->first;
+}
+
 void Snapshot::add(Entry entry, std::string_view owner) {
-  entry.name = swap_case(entry.source->name);
+  const std::string& full_name = entry.source->name;
+  std::string prefix = full_name.substr(0, full_name.find('.') + 1);
+  if (const auto found = own_schemas_.find(prefix); found != own_schemas_.end()) {
+    entry.schema_oid = found->second;
+    entry.schema = schemas_.at(entry.schema_oid);
+  } else {
+    prefix.clear();
+  }
+  entry.name = swap_case(full_name.substr(prefix.size()));
   entry.owner = add_role(owner.substr(owner.starts_with("User:") ? 5 : 0));
   for (entry.oid = oid_for(entry.source->name); relations_.contains(entry.oid);) entry.oid += oids_per_source;
-  by_name_[entry.name] = entry.oid;
-  if (entry.key_width() > 0) by_name_.emplace(entry.key_name(), entry.index());
+  by_name_[full_name] = entry.oid;
+  if (entry.key_width() > 0) by_name_.emplace(prefix + swap_case(entry.key_name()), entry.index());
   relations_.emplace(entry.oid, entry);
 }
 
@@ -113,11 +136,12 @@ std::optional<Oid> Snapshot::find_relation(const std::string& name) const {
 
 Value Snapshot::view_definition(const Entry& entry) const {
   const std::string& text = entry.source->statement;
+  if (entry.view) return Value::string(entry.view->query);
   if (!entry.source->is_view) return {};
   if (!hides_sources) return Value::string(text);
   const SqlResult<Statement> created = parse_statement({text});
   const auto is_visible = [this](const Relation& input) {
-    return relations_.contains(find_relation(swap_case(input.name)).value_or(0));
+    return relations_.contains(find_relation(input.name).value_or(0));
   };
   const bool is_shown = created && created->query && std::ranges::all_of(named_sources(*created->query), is_visible);
   return is_shown ? Value::string(text) : Value();

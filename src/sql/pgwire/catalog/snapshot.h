@@ -7,6 +7,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -18,9 +19,7 @@
 
 namespace highwater::sql::pg {
 
-inline constexpr Oid catalog_schema = 11, public_schema = 2200, database_oid = 5;
-inline constexpr std::pair<Oid, std::string_view> all_schemas[] = {
-    {catalog_schema, "pg_catalog"}, {public_schema, "public"}, {13'000, "information_schema"}};
+inline constexpr Oid catalog_schema = 11, public_schema = 2200, information_schema = 13'000, database_oid = 5;
 
 class Snapshot {
  public:
@@ -28,8 +27,12 @@ class Snapshot {
     SourcePtr source;
     bool may_read = false;
     bool may_write = false;
+    std::shared_ptr<const PlainView> view = {};  // if `source` is only the shape of one
+    std::set<std::string> inputs = {};           // of a view, by the engine's names
     // add() sets these.
     std::string name = {};
+    std::string schema = "public";
+    Oid schema_oid = public_schema;
     Oid oid = 0;
     Oid owner = 0;
 
@@ -39,6 +42,10 @@ class Snapshot {
     // The index and the constraint of the primary key.
     Oid index() const { return oid + 1; }
     Oid constraint() const { return oid + 2; }
+    // The rule of a view, by which pg_depend links it to its inputs.
+    Oid rule() const { return oid + 3; }
+    // Quoted, and with the schema unless that is public.
+    std::string qualified(std::string_view own) const;
     std::string key_name() const { return name + "_pkey"; }
     std::string key_text() const;
     std::string index_definition() const;
@@ -55,11 +62,13 @@ class Snapshot {
 
   // An OID follows from the name, so all servers give the same. `owner` may be empty.
   void add(Entry entry, std::string_view owner);
+  // Call it before its sources are added.
+  void add_schema(const std::string& name, std::string_view owner);
   void add(const DefinedFunctions& all);
 
   // By the OID of a source, of its index or of its constraint. Null if there is none.
   const Entry* find_owner(std::int64_t oid) const;
-  // Of a source or an index.
+  // Of a source or an index, by the engine's name.
   std::optional<Oid> find_relation(const std::string& name) const;
   // NULL for what is no view, and if the statement names a source that the user may not describe.
   Value view_definition(const Entry& entry) const;
@@ -67,6 +76,8 @@ class Snapshot {
 
   const Properties& settings() const { return settings_; }
   const std::map<Oid, Entry>& relations() const { return relations_; }
+  const std::map<Oid, std::string>& schemas() const { return schemas_; }
+  Oid schema_owner(Oid schema) const;
   const std::map<Oid, std::string>& roles() const { return roles_; }
   const std::map<Oid, std::shared_ptr<const DefinedFunction>>& functions() const { return functions_; }
 
@@ -82,6 +93,10 @@ class Snapshot {
   Properties settings_;
   std::map<Oid, Entry> relations_;
   std::map<std::string, Oid> by_name_;
+  std::map<Oid, std::string> schemas_ = {
+      {catalog_schema, "pg_catalog"}, {public_schema, "public"}, {information_schema, "information_schema"}};
+  std::map<std::string, Oid> own_schemas_;  // by the prefix of their sources' names
+  std::map<Oid, Oid> schema_owners_;
   std::map<Oid, std::string> roles_ = {{10, "highwater"}};
   std::map<Oid, std::shared_ptr<const DefinedFunction>> functions_;
 };

@@ -68,14 +68,16 @@ std::optional<Oid> find_named(const Snapshot& snapshot, Oid type, std::vector<st
   const auto may_be_in = [&](std::string_view schema) {
     return parts.empty() || (parts.size() == 1 && parts[0] == schema);
   };
-  if (type == oids::regnamespace) return parts.empty() ? oid_named(all_schemas, name) : std::nullopt;
+  if (type == oids::regnamespace) return parts.empty() ? oid_named(snapshot.schemas(), name) : std::nullopt;
   if (type == oids::regrole) return parts.empty() ? oid_named(snapshot.roles(), name) : std::nullopt;
   if (type == oids::regproc) {
     for (const auto& [oid, function] : snapshot.functions())
       if (may_be_in("public") && swap_case(function->name) == name) return oid;
     return may_be_in("pg_catalog") ? oid_named(type_function_names(), name) : std::nullopt;
   }
-  if (const std::optional<Oid> own = may_be_in("public") ? snapshot.find_relation(name) : std::nullopt) return own;
+  if (parts.size() > 1) return std::nullopt;
+  const std::string prefix = may_be_in("public") ? "" : swap_case(parts[0]) + '.';
+  if (const std::optional<Oid> own = snapshot.find_relation(prefix + swap_case(name))) return own;
   return may_be_in("pg_catalog") ? oid_named(system_table_names(), name) : std::nullopt;
 }
 
@@ -154,7 +156,7 @@ std::string SystemCatalog::object_name(Oid type, std::int64_t oid) const {
   const auto id = static_cast<Oid>(oid);
   if (id == 0 || (type == oids::regtype && kind_of(id) != TypeKind::null)) return type_text(id);
   std::optional<std::string> name;
-  if (type == oids::regnamespace) name = name_with(all_schemas, oid);
+  if (type == oids::regnamespace) name = name_with(snapshot_.schemas(), oid);
   if (type == oids::regrole) name = name_with(snapshot_.roles(), oid);
   if (type == oids::regproc)
     name = snapshot_.functions().contains(id) ? quote_name(swap_case(snapshot_.functions().at(id)->name))
@@ -163,7 +165,7 @@ std::string SystemCatalog::object_name(Oid type, std::int64_t oid) const {
     const Snapshot::Entry* entry = snapshot_.find_owner(oid);
     if (entry == nullptr) name = name_with(system_table_names(), oid);
     if (entry != nullptr && id != entry->constraint())
-      name = quote_name(id == entry->oid ? entry->name : entry->key_name());
+      name = entry->qualified(id == entry->oid ? entry->name : entry->key_name());
   }
   return name.value_or(std::to_string(oid));
 }

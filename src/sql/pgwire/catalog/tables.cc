@@ -14,12 +14,14 @@ namespace {
 
 using Entry = Snapshot::Entry;
 
-// Passes on one row after the other. Each gives the columns that are marked with `?`; the others have their defaults.
+// Passes on one row after the other. Each gives the columns that are marked with `?`. Those with `@` have the schema
+// of the source, and the others their defaults.
 struct Filler {
   const Snapshot& snapshot;
   const std::function<bool(std::span<const Value>)>& visit;
   std::vector<Value> row = {};
   std::vector<std::pair<std::size_t, TypeKind>> marked = {};
+  std::vector<std::pair<std::size_t, Oid>> of_schema = {};
   bool continues = true;
   Value database = Value::string(snapshot.setting("database"));
 
@@ -43,23 +45,32 @@ struct Filler {
     continues = continues && visit(row);
   }
 
+  void enter(const Entry& entry) {
+    for (const auto& [column, type] : of_schema)
+      row[column] = type == oids::oid ? Value::int64(entry.schema_oid) : Value::string(entry.schema);
+  }
+
   // The sources that information_schema has.
   bool is_listed(const Entry& entry) const {
-    return !entry.source->is_view || snapshot.has_views_in_information_schema;
+    return !entry.source->is_view || entry.view || snapshot.has_views_in_information_schema;
   }
   const std::string& owner_of(const Entry& entry) const { return snapshot.roles().at(entry.owner); }
 };
 
 template <void (*fill)(Filler&, const Entry&)>
 void for_each_source(Filler& out) {
-  for (const auto& [oid, entry] : out.snapshot.relations())
+  for (const auto& [oid, entry] : out.snapshot.relations()) {
+    out.enter(entry);
     if (out.continues) fill(out, entry);
+  }
 }
 
 template <void (*fill)(Filler&, const Entry&)>
 void for_each_key(Filler& out) {
-  for (const auto& [oid, entry] : out.snapshot.relations())
+  for (const auto& [oid, entry] : out.snapshot.relations()) {
+    out.enter(entry);
     if (out.continues && entry.key_width() > 0) fill(out, entry);
+  }
 }
 
 std::int64_t length_of(Oid type) { return find_scalar(type) != nullptr ? find_scalar(type)->size : -1; }
@@ -125,9 +136,18 @@ Value numbers(std::size_t count, serde::Type type, std::int64_t first, std::int6
 
 void fill_class(Filler& out, const Entry& entry) {
   const bool has_key = entry.key_width() > 0;
-  out.add(entry.oid, entry.name, entry.owner, 2, has_key, entry.source->is_view ? "m" : "r",
-          entry.source->columns.size() + (entry.source->window ? 2 : 0), entry.source->is_view, "d");
+  const char* kind = entry.view ? "v" : entry.source->is_view ? "m" : "r";
+  out.add(entry.oid, entry.name, entry.owner, entry.view ? 0 : 2, has_key, kind,
+          entry.source->columns.size() + (entry.source->window ? 2 : 0), entry.source->is_view, entry.view ? "n" : "d");
   if (has_key) out.add(entry.index(), entry.key_name(), entry.owner, 403, false, "i", entry.key_width(), false, "n");
+}
+
+// As in PostgreSQL, the rule of a view is a part of it, and depends on what it reads.
+void fill_dependencies(Filler& out, const Entry& entry) {
+  if (!entry.source->is_view) return;
+  out.add(entry.rule(), entry.oid, "i");
+  for (const std::string& name : entry.inputs)
+    if (const std::optional<Oid> input = out.snapshot.find_relation(name)) out.add(entry.rule(), *input, "n");
 }
 
 void fill_attributes(Filler& out, const Entry& entry) {
@@ -261,12 +281,14 @@ struct SystemTable {
 namespace {
 
 constexpr std::string_view table_statistics =
-    "relid oid ?, schemaname name public, relname name ?, n_live_tup int8 null, n_dead_tup int8 null";
-void fill_statistics(Filler& out, const Entry& entry) { out.add(entry.oid, entry.name); }
+    "relid oid ?, schemaname name @, relname name ?, n_live_tup int8 null, n_dead_tup int8 null";
+void fill_statistics(Filler& out, const Entry& entry) {
+  if (!entry.view) out.add(entry.oid, entry.name);
+}
 
 constexpr SystemTable system_tables[] = {
     {"pg_class", 1259,
-     "oid oid ?, relname name ?, relnamespace oid 2200, reltype oid, reloftype oid, relowner oid ?, relam oid ?, "
+     "oid oid ?, relname name ?, relnamespace oid @, reltype oid, reloftype oid, relowner oid ?, relam oid ?, "
      "relfilenode oid, reltablespace oid, relpages int4, reltuples float4 '-1', relallvisible int4, reltoastrelid "
      "oid, relhasindex bool ?, relisshared bool, relpersistence char p, relkind char ?, relnatts int2 ?, relchecks "
      "int2, relhasrules bool ?, relhastriggers bool, relhassubclass bool, relrowsecurity bool, relforcerowsecurity "
@@ -287,7 +309,7 @@ constexpr SystemTable system_tables[] = {
      "oidvector ?, indclass oidvector ?, indoption int2vector ?, indexprs pg_node_tree, indpred pg_node_tree",
      for_each_key<fill_index>},
     {"pg_constraint", 2606,
-     "oid oid ?, conname name ?, connamespace oid 2200, contype char p, condeferrable bool, condeferred bool, "
+     "oid oid ?, conname name ?, connamespace oid @, contype char p, condeferrable bool, condeferred bool, "
      "convalidated bool t, conrelid oid ?, contypid oid, conindid oid ?, conparentid oid, confrelid oid, "
      "confupdtype char ' ', confdeltype char ' ', confmatchtype char ' ', conislocal bool t, coninhcount int4, "
      "connoinherit bool t, conkey int2[] ?, confkey int2[], conpfeqop oid[], conppeqop oid[], conffeqop oid[], "
@@ -307,9 +329,9 @@ constexpr SystemTable system_tables[] = {
      "pronargdefaults int2, prorettype oid ?, proargtypes oidvector ?, proallargtypes oid[], proargmodes char[], "
      "proargnames text[] ?, proargdefaults text, prosrc text ?, probin text, proconfig text[], proacl aclitem[]",
      fill_functions},
-    {"pg_namespace", 2615, "oid oid ?, nspname name ?, nspowner oid 10, nspacl aclitem[]",
+    {"pg_namespace", 2615, "oid oid ?, nspname name ?, nspowner oid ?, nspacl aclitem[]",
      [](Filler& out) {
-       for (const auto& [oid, name] : all_schemas) out.add(oid, name);
+       for (const auto& [oid, name] : out.snapshot.schemas()) out.add(oid, name, out.snapshot.schema_owner(oid));
      }},
     {"pg_database", 1262,
      "oid oid ?, datname name ?, datdba oid 10, encoding int4 6, datlocprovider char c, datistemplate bool, "
@@ -320,7 +342,9 @@ constexpr SystemTable system_tables[] = {
      "oid oid 1663, spcname name pg_default, spcowner oid 10, spcacl aclitem[], spcoptions text[]",
      [](Filler& out) { out.add(); }},
     {"pg_description", 2609, "objoid oid ?, classoid oid 1259, objsubid int4, description text ?",
-     for_each_source<[](Filler& out, const Entry& entry) { out.add(entry.oid, entry.description()); }>},
+     for_each_source<[](Filler& out, const Entry& entry) {
+       if (!entry.view) out.add(entry.oid, entry.description());
+     }>},
     {"pg_am", 2601, "oid oid ?, amname name ?, amtype char ?",
      [](Filler& out) {
        out.add(2, "heap", "t");
@@ -356,26 +380,40 @@ constexpr SystemTable system_tables[] = {
        for (const auto& [word, category] : postgres_keywords()) out.add(word, std::string(1, category));
      }},
     {"pg_tables", 0,
-     "schemaname name public, tablename name ?, tableowner name ?, tablespace name, hasindexes bool ?, hasrules bool, "
+     "schemaname name @, tablename name ?, tableowner name ?, tablespace name, hasindexes bool ?, hasrules bool, "
      "hastriggers bool, rowsecurity bool",
      for_each_source<[](Filler& out, const Entry& entry) {
        if (!entry.source->is_view) out.add(entry.name, out.owner_of(entry), entry.key_width() > 0);
      }>},
     {"pg_matviews", 0,
-     "schemaname name public, matviewname name ?, matviewowner name ?, tablespace name, hasindexes bool ?, ispopulated "
+     "schemaname name @, matviewname name ?, matviewowner name ?, tablespace name, hasindexes bool ?, ispopulated "
      "bool t, definition text ?",
      for_each_source<[](Filler& out, const Entry& entry) {
-       if (entry.source->is_view)
+       if (entry.source->is_view && !entry.view)
          out.add(entry.name, out.owner_of(entry), entry.key_width() > 0, out.snapshot.view_definition(entry));
      }>},
+    {"pg_views", 0, "schemaname name @, viewname name ?, viewowner name ?, definition text ?",
+     for_each_source<[](Filler& out, const Entry& entry) {
+       if (entry.view) out.add(entry.name, out.owner_of(entry), entry.view->query);
+     }>},
+    {"pg_rewrite", 2618,
+     "oid oid ?, rulename name '_RETURN', ev_class oid ?, ev_type char '1', ev_enabled char 'O', is_instead bool t",
+     for_each_source<[](Filler& out, const Entry& entry) {
+       if (entry.source->is_view) out.add(entry.rule(), entry.oid);
+     }>},
+    {"pg_depend", 2608,
+     "classid oid 2618, objid oid ?, objsubid int4, refclassid oid 1259, refobjid oid ?, refobjsubid int4, deptype "
+     "char ?",
+     for_each_source<fill_dependencies>},
     {"pg_highwater_answers", 0, "relname name ?, age_ms int8 ?, condition text ?",
      for_each_source<[](Filler& out, const Entry& entry) {
        const auto answer = out.snapshot.answer_of ? out.snapshot.answer_of(*entry.source) : std::nullopt;
        if (!answer) return;
-       out.add(entry.name, answer->age_ms ? Value::integer(serde::Type::int64, *answer->age_ms) : Value(),
+       out.add(entry.schema_oid == public_schema ? entry.name : entry.schema + '.' + entry.name,
+               answer->age_ms ? Value::integer(serde::Type::int64, *answer->age_ms) : Value(),
                answer->condition.empty() ? Value() : Value::string(answer->condition));
      }>},
-    {"pg_indexes", 0, "schemaname name public, tablename name ?, indexname name ?, tablespace name, indexdef text ?",
+    {"pg_indexes", 0, "schemaname name @, tablename name ?, indexname name ?, tablespace name, indexdef text ?",
      for_each_key<[](Filler& out, const Entry& entry) {
        out.add(entry.name, entry.key_name(), entry.index_definition());
      }>},
@@ -384,12 +422,13 @@ constexpr SystemTable system_tables[] = {
     {"pg_statio_all_tables", 0, table_statistics, for_each_source<fill_statistics>},
     {"pg_statio_user_tables", 0, table_statistics, for_each_source<fill_statistics>},
 
-    {"information_schema.schemata", 0, "catalog_name name ?, schema_name name ?, schema_owner name highwater",
+    {"information_schema.schemata", 0, "catalog_name name ?, schema_name name ?, schema_owner name ?",
      [](Filler& out) {
-       for (const auto& [oid, name] : all_schemas) out.add(out.database, name);
+       for (const auto& [oid, name] : out.snapshot.schemas())
+         out.add(out.database, name, out.snapshot.roles().at(out.snapshot.schema_owner(oid)));
      }},
     {"information_schema.tables", 0,
-     "table_catalog name ?, table_schema name public, table_name name ?, table_type varchar ?, "
+     "table_catalog name ?, table_schema name @, table_name name ?, table_type varchar ?, "
      "self_referencing_column_name name, reference_generation varchar, user_defined_type_catalog name, "
      "user_defined_type_schema name, user_defined_type_name name, is_insertable_into varchar ?, is_typed varchar "
      "'NO', commit_action varchar",
@@ -399,14 +438,14 @@ constexpr SystemTable system_tables[] = {
                  entry.source->is_view || entry.source->read_only ? "NO" : "YES");
      }>},
     {"information_schema.views", 0,
-     "table_catalog name ?, table_schema name public, table_name name ?, view_definition varchar ?, check_option "
+     "table_catalog name ?, table_schema name @, table_name name ?, view_definition varchar ?, check_option "
      "varchar 'NONE', is_updatable varchar 'NO'",
      for_each_source<[](Filler& out, const Entry& entry) {
        if (entry.source->is_view && out.is_listed(entry))
          out.add(out.database, entry.name, out.snapshot.view_definition(entry));
      }>},
     {"information_schema.columns", 0,
-     "table_catalog name ?, table_schema name public, table_name name ?, column_name name ?, ordinal_position int4 "
+     "table_catalog name ?, table_schema name @, table_name name ?, column_name name ?, ordinal_position int4 "
      "?, column_default varchar, is_nullable varchar ?, data_type varchar ?, character_maximum_length int4 null, "
      "character_octet_length int4 ?, numeric_precision int4 ?, numeric_precision_radix int4 ?, numeric_scale int4 "
      "?, datetime_precision int4 ?, interval_type varchar, interval_precision int4 null, character_set_catalog "
@@ -419,21 +458,21 @@ constexpr SystemTable system_tables[] = {
      "generation_expression varchar, is_updatable varchar 'NO'",
      for_each_source<fill_columns>},
     {"information_schema.table_constraints", 0,
-     "constraint_catalog name ?, constraint_schema name public, constraint_name name ?, table_catalog name ?, "
-     "table_schema name public, table_name name ?, constraint_type varchar 'PRIMARY KEY', is_deferrable varchar 'NO', "
+     "constraint_catalog name ?, constraint_schema name @, constraint_name name ?, table_catalog name ?, "
+     "table_schema name @, table_name name ?, constraint_type varchar 'PRIMARY KEY', is_deferrable varchar 'NO', "
      "initially_deferred varchar 'NO', enforced varchar 'YES'",
      for_each_key<[](Filler& out, const Entry& entry) {
        if (out.is_listed(entry)) out.add(out.database, entry.key_name(), out.database, entry.name);
      }>},
     {"information_schema.key_column_usage", 0,
-     "constraint_catalog name ?, constraint_schema name public, constraint_name name ?, table_catalog name ?, "
-     "table_schema name public, table_name name ?, column_name name ?, ordinal_position int4 ?, "
+     "constraint_catalog name ?, constraint_schema name @, constraint_name name ?, table_catalog name ?, "
+     "table_schema name @, table_name name ?, column_name name ?, ordinal_position int4 ?, "
      "position_in_unique_constraint int4 null",
      for_each_key<fill_key_columns<true>>},
     {"information_schema.constraint_column_usage", 0,
-     "table_catalog name ?, table_schema name public, table_name name ?, column_name name ?, constraint_catalog name "
+     "table_catalog name ?, table_schema name @, table_name name ?, column_name name ?, constraint_catalog name "
      "?, "
-     "constraint_schema name public, constraint_name name ?",
+     "constraint_schema name @, constraint_name name ?",
      for_each_key<fill_key_columns<false>>},
 
     {"information_schema.referential_constraints", 0,
@@ -450,8 +489,6 @@ constexpr SystemTable system_tables[] = {
     {"pg_conversion", 2607, "oid oid, conname name, conforencoding int4, contoencoding int4"},
     {"pg_cursors", 0, "name text, statement text, is_holdable bool"},
     {"pg_default_acl", 826, "oid oid, defaclrole oid, defaclnamespace oid, defaclobjtype char, defaclacl aclitem[]"},
-    {"pg_depend", 2608,
-     "classid oid, objid oid, objsubid int4, refclassid oid, refobjid oid, refobjsubid int4, deptype char"},
     {"pg_enum", 3501, "oid oid, enumtypid oid, enumsortorder float4, enumlabel name"},
     {"pg_event_trigger", 3466, "oid oid, evtname name, evtevent name, evtfoid oid, evtenabled char"},
     {"pg_extension", 3079, "oid oid, extname name, extowner oid, extnamespace oid, extversion text, extconfig oid[]"},
@@ -471,7 +508,6 @@ constexpr SystemTable system_tables[] = {
     {"pg_publication_namespace", 6237, "oid oid, pnpubid oid, pnnspid oid"},
     {"pg_publication_rel", 6106, "oid oid, prpubid oid, prrelid oid, prqual text, prattrs int2[]"},
     {"pg_range", 3541, "rngtypid oid, rngsubtype oid, rngmultitypid oid, rngcollation oid"},
-    {"pg_rewrite", 2618, "oid oid, rulename name, ev_class oid, ev_type char, ev_enabled char"},
     {"pg_sequence", 2224,
      "seqrelid oid, seqtypid oid, seqstart int8, seqincrement int8, seqmax int8, seqmin int8, seqcache int8, seqcycle "
      "bool"},
@@ -479,8 +515,8 @@ constexpr SystemTable system_tables[] = {
     {"pg_statistic_ext", 3381,
      "oid oid, stxrelid oid, stxname name, stxnamespace oid, stxstattarget int4, stxkind char[]"},
     {"pg_trigger", 2620,
-     "oid oid, tgrelid oid, tgname name, tgfoid oid, tgtype int2, tgenabled char, tgisinternal bool, tgconstraint oid"},
-    {"pg_views", 0, "schemaname name, viewname name, viewowner name, definition text"}};
+     "oid oid, tgrelid oid, tgname name, tgfoid oid, tgtype int2, tgenabled char, tgisinternal bool, tgconstraint "
+     "oid"}};
 
 Type column_type(Oid oid) {
   if (const PgType* element = find_element(oid)) return Type::array(column_type(element->oid));
@@ -500,7 +536,7 @@ void for_each_column(const SystemTable& table, const auto& visit) {
 }
 
 Value default_value(Oid type, const PgToken& written) {
-  if (written.is("?") || written.is("null")) return {};
+  if (written.is("?") || written.is("@") || written.is("null")) return {};
   if (written.kind != PgToken::Kind::end) return decode_value(written.value, type, Format::text).value();
   if (type == oids::character) return Value::string("");
   const bool has_zero = type == oids::boolean || Type(kind_of(type)).is_numeric();
@@ -532,6 +568,7 @@ void read_system_table(const SystemTable& table, const Snapshot& snapshot,
   out.row.resize(Source().readable_columns().size());
   for_each_column(table, [&](const std::string& /*column*/, Oid type, const PgToken& written) {
     if (written.is("?")) out.marked.emplace_back(out.row.size(), kind_of(type));
+    if (written.is("@")) out.of_schema.emplace_back(out.row.size(), type);
     out.row.push_back(default_value(type, written));
   });
   table.fill(out);
