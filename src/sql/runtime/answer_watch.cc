@@ -101,6 +101,20 @@ std::optional<Duration> AnswerWatch::time_behind(const PersistentQuery& query) c
   return as_of ? std::optional(io::read_monotonic() - *as_of) : std::nullopt;
 }
 
+bool AnswerWatch::was_shared(const PersistentQuery& query) const {
+  const MutexLock lock(mutex_);
+  const auto found = tracks_.find(query.sequence);
+  return found != tracks_.end() && found->second.was_shared;
+}
+
+void AnswerWatch::follow_sharing(const PersistentQuery& query, const QueryHealth& health) {
+  const bool is_shared = !health.faults || !health.faults->all();
+  const MutexLock lock(mutex_);
+  Track& track = track_of(query);
+  track.was_shared = track.was_shared || is_shared;
+  if (track.was_shared && !is_shared && !track.behind_at) lower(query, Coverage::behind);
+}
+
 void AnswerWatch::hurry(const PersistentQuery& query) {
   {
     const MutexLock lock(mutex_);
@@ -153,7 +167,8 @@ kafka::Milliseconds AnswerWatch::step() {
       const MutexLock lock(mutex_);
       if (std::exchange(track_of(query).cut_role, role) != role) fills_.erase(query.sequence);
     }
-    if (follows_cuts) delay = source_probe_interval;
+    if (role != streams::CutRole::none) delay = source_probe_interval;
+    if (role == streams::CutRole::marks && !is_stopped) follow_sharing(query, health);
     if (health.faults)
       health.faults->set_reads(role == streams::CutRole::none ? FaultLedger::Reads::state
                                                               : FaultLedger::Reads::commits);
@@ -275,6 +290,7 @@ kafka::Milliseconds AnswerWatch::follow(const PersistentQuery& query, const Quer
     remaining = "";
     covered = io::read_monotonic();
   }
+  const bool is_alone = health.faults && health.faults->all();
   bool is_whole = false, is_current = false;
   {
     const MutexLock lock(mutex_);
@@ -284,6 +300,7 @@ kafka::Milliseconds AnswerWatch::follow(const PersistentQuery& query, const Quer
     if (covered) track.covered = covered;
     is_current = remaining && remaining->empty() && covered >= track.behind_at;
     if (is_current) track.behind_at.reset();
+    if (is_current && is_alone) track.was_shared = false;
     if (!remaining || !remaining->empty()) track.progress = remaining.value_or("Its progress is unknown.");
     is_whole = covered && track.coverage(Instant::never()) != Coverage::partial;
   }

@@ -41,6 +41,9 @@ class AnswerWatch {
   Progress progress_of(const PersistentQuery& query, Instant since) const;
   // Since it has stopped or had to catch up; zero while it is current. Nothing until it has caught up once here.
   std::optional<Duration> time_behind(const PersistentQuery& query) const;
+  // Whether a view that marks cuts has had tasks on another server since it last caught up here alone. The backlog
+  // that it takes over from them has an unknown age.
+  bool was_shared(const PersistentQuery& query) const;
   // Has the query's progress checked at once.
   void hurry(const PersistentQuery& query);
   // The queries that read the topic, however indirectly, have at most that coverage until they have caught up again.
@@ -56,6 +59,7 @@ class AnswerWatch {
     streams::CutRole cut_role = streams::CutRole::none;
     bool has_filled = false;  // as its tasks have stored
     bool is_hurried = false;
+    bool was_shared = false;
     std::string progress = "It is starting.";
     // Of its faults, when they were last seen.
     std::optional<std::int64_t> repairs;
@@ -71,6 +75,7 @@ class AnswerWatch {
 
   Track& track_of(const PersistentQuery& query) HW_REQUIRES(mutex_);
   void lower(const PersistentQuery& query, Coverage coverage) HW_REQUIRES(mutex_);
+  void follow_sharing(const PersistentQuery& query, const QueryHealth& health);
   kafka::Milliseconds step();
   // Returns when it must be repeated. The queries in `stopped` will write nothing more for now.
   kafka::Milliseconds follow(const PersistentQuery& query, const QueryHealth& health, const LogState& state,

@@ -252,16 +252,23 @@ class QueryRequest {
     return respond(prefix, written_page(), [&](ResultWriter& writer) -> SqlResult<StreamedQueryPtr> {
       const RegistryPtr& registry = session_.registry;
       const std::vector<SourcePtr> topics = sources_of(*plan);
-      HW_TRY(open_->is_pull ? prepare_pull(session_, {}, topics, [&] { return writer.tick(); })
-                            : check_push(session_, topics));
+      const auto goes_on = [&] { return writer.tick(); };
+      HW_TRY(open_->is_pull ? prepare_pull(session_, {}, topics, goes_on) : check_push(session_, topics));
+      AnswerCheck check(session_, {}, topics, statement_.query);
+      if (open_->is_pull) {
+        HW_ASSIGN(condition_, check.before_rows(goes_on));
+        HW_ASSIGN(cut_, choose_cut(session_, {{}, topics, true, reads_standbys(), deadline_, goes_on}));
+      }
       if (session_.read_stage == ReadStage::declare) {
         HW_TRY(writer.start(std::move(columns), ResultWriter::Delivery::buffered));
         return nullptr;
       }
-      AnswerCheck check(session_, {}, topics, statement_.query);
-      HW_ASSIGN(condition_, open_->is_pull ? check.before_rows([&] { return writer.tick(); }) : check.while_pushing());
+      if (!open_->is_pull) {
+        HW_ASSIGN(condition_, check.while_pushing());
+      }
       const http::Headers notice = notice_of({}, plan->warnings());
       HW_ASSIGN(auto reader, open_sources(*plan, properties_, *session_.clients, registry));
+      if (open_->is_pull) reader->end_at(cut_.ends);
       for (Column& column : columns) column.role = ColumnRole::value;
       http::Headers headers = key_column_header(*plan);
       headers.insert(headers.end(), notice.begin(), notice.end());

@@ -71,7 +71,8 @@ class CutChoice {
 
   SqlResult<ReadCut> run() {
     for (const PersistentQuery* store : request_.stores) add(store);
-    // Topics alone are read to their present ends, so that they show every acknowledged write.
+    for (const SourcePtr& source : request_.topics) add_view(*source);
+    // Other topics alone are read to their present ends, so that they show every acknowledged write.
     if (results_.empty()) return ReadCut();
     for (const SourcePtr& source : request_.topics)
       if (source->derived) add(session_.engine().query_of(source->name));
@@ -86,7 +87,9 @@ class CutChoice {
                          "It is no longer known where a stream ended at the moment that this transaction reads. Run "
                          "the transaction again.");
     point_.raise(cut_.shared->since.number);
-    const bool is_for_cursor = session_.read_stage == ReadStage::declare && !point_.holds() && request_.topics.empty();
+    const auto has_end = [this](const SourcePtr& source) { return cut_.ends.contains(source->topic); };
+    const bool is_for_cursor =
+        session_.read_stage == ReadStage::declare && !point_.holds() && std::ranges::all_of(request_.topics, has_end);
     if (!request_.is_short || is_for_cursor) lease(cut_.shared->number);
     if (is_for_cursor) hold_own(*cut_.shared);
     return std::move(cut_);
@@ -99,6 +102,17 @@ class CutChoice {
     if (!cuts_.is_member(result.application)) return;
     results_.push_back(std::move(result));
     cut_.queries.push_back(query);
+  }
+
+  // Without a cut, as after a pause within one, its topic can still be read.
+  void add_view(const Source& source) {
+    const PersistentQuery* query = sole_view_query(session_, source);
+    if (query == nullptr) return;
+    const ResultId result = result_id(session_.backend.settings, *query);
+    const auto has_ends = [&](const CutMachine& machine) {
+      return machine.ends_at(source.topic, result.application, newest_cut_of(machine, result)) != nullptr;
+    };
+    if (point_.holds() || cuts_.read(has_ends)) add(query);
   }
 
   SqlResult<void> await_newest() {
@@ -186,7 +200,7 @@ class CutChoice {
 
   // A cursor has a ReadPoint of its own, and will read no other view.
   void hold_own(const streams::SharedCut& chosen) {
-    auto held = std::make_shared<HeldCut>(HeldCut{chosen.number, {}, cut_.lease});
+    auto held = std::make_shared<HeldCut>(HeldCut{chosen.number, {}, cut_.lease, cut_.ends});
     for (std::size_t i = 0; i < results_.size(); ++i)
       held->results[results_[i].application] = {results_[i].revision, chosen.stops[i]};
     point_.hold();
@@ -197,10 +211,12 @@ class CutChoice {
   void hold() {
     if (!cut_.shared) return;
     std::vector<ResultId> all, running;
+    std::map<std::string, std::string> stream_views;  // by topic
     for (const auto& [id, query] : session_.engine().queries()) {
       ResultId result = result_id(session_.backend.settings, query);
       if (!cuts_.is_member(result.application)) continue;
       if (stopped_predicate(session_, query).empty()) running.push_back(result);
+      if (query.target->kind != SourceKind::table) stream_views[query.target->topic] = result.application;
       all.push_back(std::move(result));
     }
     streams::SharedCut& chosen = *cut_.shared;
@@ -211,6 +227,9 @@ class CutChoice {
       const bool is_found = shared && shared->number >= std::max(floor_, chosen.since.number);
       if (is_found) chosen = std::move(*shared);
       *held = held_at(machine, all, chosen.number);
+      for (const auto& [topic, application] : stream_views)
+        if (const streams::TopicEnds* ends = machine.ends_at(topic, application, chosen.number))
+          held->ends[topic] = *ends;
       return is_found || chosen.outdated_at < io::read_wall().ms - prompt_view_ms;
     };
     const Instant limit = io::deadline_after(kafka::Milliseconds(prompt_view_ms));
@@ -316,8 +335,10 @@ class CutChoice {
 
   // Returns whether the machine still knows all of them.
   bool find_ends(const CutMachine& machine, CutNumber number) {
+    const HeldCutPtr held = point_.held();
     return std::ranges::all_of(writers_, [&](const auto& entry) {
       const streams::TopicEnds* ends = machine.ends_at(entry.first, entry.second, number);
+      if (held && held->ends.contains(entry.first)) ends = &held->ends.at(entry.first);
       if (ends != nullptr) cut_.ends[entry.first] = *ends;
       return ends != nullptr;
     });
@@ -338,6 +359,11 @@ class CutChoice {
 CutNumber ReadCut::stop_of(const PersistentQuery& query) const {
   const auto found = std::ranges::find(queries, &query);
   return shared && found != queries.end() ? shared->stops[static_cast<std::size_t>(found - queries.begin())] : 0;
+}
+
+const PersistentQuery* sole_view_query(const Session& session, const Source& source) {
+  const bool is_sole = source.derived && source.is_view && session.state->count_writers(source.topic) == 1;
+  return is_sole ? session.engine().query_of(source.name) : nullptr;
 }
 
 SqlResult<ReadCut> choose_cut(const Session& session, const CutRequest& request) {

@@ -31,6 +31,9 @@ struct ReadCut {
   streams::CutNumber stop_of(const PersistentQuery& query) const;
 };
 
+// The query of a view that alone writes the source's topic; otherwise null.
+const PersistentQuery* sole_view_query(const Session& session, const Source& source);
+
 // Blocks while a cut can still come. Raises the session's floor.
 SqlResult<ReadCut> choose_cut(const Session& session, const CutRequest& request);
 

@@ -23,6 +23,7 @@ struct HeldCut {
   streams::CutNumber number = 0;
   std::map<std::string, Result> results;  // by application: those that had the cut when it was chosen
   std::shared_ptr<void> lease;
+  streams::Ends ends = {};  // of streams, since the machine forgets those of old cuts
 };
 using HeldCutPtr = std::shared_ptr<const HeldCut>;
 

@@ -10,6 +10,7 @@
 #include "common/io/linux/wait.h"
 #include "sql/runtime/cut_use.h"
 #include "sql/runtime/query_properties.h"
+#include "sql/server/read_cut.h"
 #include "sql/server/upstream.h"
 #include "sql/syntax/lexer.h"
 
@@ -361,13 +362,15 @@ std::vector<Lineage> other_views(const Session& session, std::span<const Lineage
 }
 
 // Until this server has set a query up, it is not known whether the query follows cuts.
-SqlResult<void> await_supervisors(const Backend& backend, std::span<const Lineage> readers,
+SqlResult<void> await_supervisors(const Session& session, std::span<const Lineage> readers,
                                   const std::function<bool()>& goes_on) {
+  const Backend& backend = session.backend;
   const Instant deadline = io::deadline_after(backend.settings.pull_timeout);
   kafka::Milliseconds pause = shortest_recency_check;
   for (const Lineage& reader : readers) {
-    while (reader.store != nullptr && !backend.queries.health(*reader.store).faults) {
-      if (backend.queries.is_outdated(*reader.store) || io::has_passed(deadline))
+    const PersistentQuery* query = reader.store != nullptr ? reader.store : sole_view_query(session, *reader.source);
+    while (query != nullptr && !backend.queries.health(*query).faults) {
+      if (backend.queries.is_outdated(*query) || io::has_passed(deadline))
         return unavailable(
             fmt::format("The query of {} does not run on this server.", quote_identifier(reader.source->name)));
       if (!goes_on()) return invalid("The query was closed.");
@@ -388,11 +391,10 @@ SqlResult<void> check_transaction(const Session& session, std::span<const Lineag
           fmt::format("{} depends on rows that this transaction has changed, and shows them only afterwards: send "
                       "COMMIT before the query.",
                       name));
-    if (session.read_point->holds() && !is_cut_member(session.backend, reader.store))
-      return unsupported(
-          fmt::format("{} cannot be read twice in the same state: use READ COMMITTED, or read a materialized view "
-                      "that is a table.",
-                      name));
+    const PersistentQuery* view = reader.store != nullptr ? reader.store : sole_view_query(session, *reader.source);
+    if (session.read_point->holds() && !is_cut_member(session.backend, view))
+      return unsupported(fmt::format(
+          "{} cannot be read twice in the same state: use READ COMMITTED, or read a materialized view.", name));
   }
   return {};
 }
@@ -408,7 +410,7 @@ SqlResult<void> prepare_pull(Session& session, std::span<const PersistentQuery* 
   if (!must_wait && !is_repeatable) return {};
   const std::vector<Lineage> readers = lineages_of(session, stores, topics);
   if (readers.empty()) return {};
-  HW_TRY(await_supervisors(session.backend, readers, goes_on));
+  HW_TRY(await_supervisors(session, readers, goes_on));
   HW_TRY(check_transaction(session, readers));
   HW_ASSIGN(const CutNumber floor, find_floor(session, readers, Urgency::now, goes_on));
   if (const HeldCutPtr held = point.held()) {

@@ -24,7 +24,8 @@ void add_query_lags(const Backend& backend, const PersistentQuery& query, std::s
   if (role != streams::CutRole::follows) {
     lags.push_back({backlog, delays.own.backlog.ms(), index});
     // Only this server's tasks are known.
-    if (!health.faults || !health.faults->all()) lags.push_back({backlog, std::nullopt, index});
+    if (!health.faults || !health.faults->all() || backend.answers.was_shared(query))
+      lags.push_back({backlog, std::nullopt, index});
   }
   if (role == streams::CutRole::none) return;
   const auto cut = backend.cuts.read([&](const streams::CutMachine& it) { return it.newest_shared({&result, 1}); });

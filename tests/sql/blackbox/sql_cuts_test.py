@@ -66,6 +66,7 @@ class Cuts(unittest.TestCase):
         self.deployment.create_views({
             "pages": "SELECT page, COUNT(*) AS n FROM clicks GROUP BY page",
             "visitors": "SELECT visitor, COUNT(*) AS n FROM clicks GROUP BY visitor",
+            "odd": "SELECT page, visitor FROM clicks WHERE visitor % 2 = 1",
             "gap": "SELECT p.n - v.n AS n FROM (SELECT SUM(n) AS n FROM pages) p CROSS JOIN (SELECT SUM(n) AS n FROM visitors) v WHERE p.n <> v.n"})
         broker, batches = self.enterContext(Connection(self.deployment.cluster.brokers()[0].port)), itertools.count()
         sessions = [postgres_session(self.stack, port) for port in self.deployment.ports]
@@ -80,6 +81,7 @@ class Cuts(unittest.TestCase):
             for session, seen in zip(sessions, counts):
                 try:
                     for view in "pages", "visitors":
+                        seen.append(int(session("SELECT 2 * COUNT(*) FROM odd")[0][0][0]))
                         seen.append(int(session(f"SELECT COALESCE(SUM(n), 0) FROM {view}")[0][0][0]))
                     self.assertIn(session("SELECT (SELECT SUM(n) FROM pages) - (SELECT SUM(n) FROM visitors)")[0], ([("0",)], [(None,)]))
                     self.assertEqual(session("SELECT * FROM gap")[0], [])
@@ -88,6 +90,14 @@ class Cuts(unittest.TestCase):
 
         with running([write], 0.02) as check:
             until(PATIENCE, "20 states", lambda: check() or read() or all(len(set(seen)) > 20 for seen in counts), is_timed=True)
+            block, cursor = (postgres_session(self.stack, self.deployment.ports[0]) for _ in range(2))
+            block("BEGIN ISOLATION LEVEL REPEATABLE READ")
+            held = int(block("SELECT SUM(n) FROM pages")[0][0][0])
+            cursor("BEGIN; DECLARE rows CURSOR FOR SELECT visitor FROM odd")
+            declared = int(cursor("SELECT COUNT(*) FROM odd")[0][0][0])
+            until(PATIENCE, "later states", lambda: check() or read() or counts[0][-1] > 2 * declared + 200)
+            self.assertEqual(block("SELECT 2 * COUNT(*) FROM odd")[0], [(str(held),)])
+            self.assertLessEqual(len(cursor("FETCH ALL FROM rows")[0]), declared)
         total = 10 * next(batches)
         until(PATIENCE, "the last state", lambda: read() or all(seen[-1] == total for seen in counts))
         for seen in counts:
