@@ -168,8 +168,11 @@ SqlResult<Json> query_description(const Session& session, const PersistentQuery&
                             {"consumerGroupId", is_running && query.target ? application_id(settings, query) : ""},
                             {"tasksMetadata", tasks_json(session, query)}});
   json.add("processingGuarantee", is_running && query.target ? Json(guarantee_of(query, settings)) : Json());
-  if (is_running && query.target)
-    json.add("consistency", session.backend.cuts.is_member(application_id(settings, query)) ? "CUTS" : "CONVERGES");
+  if (is_running && query.target) {
+    using enum streams::CutRole;
+    const streams::CutRole role = session.backend.cuts.role_of(application_id(settings, query));
+    json.add("consistency", role == none ? "CONVERGES" : role == marks ? "EVENT_TIME" : "CUTS");
+  }
   Json& sources = json.add("sources", Json::array());
   for (const auto& [alias, source] : query.plan->analysis.sources) sources.push(source->name);
   Json& properties = json.add("overriddenProperties", Json::object());

@@ -11,7 +11,8 @@ namespace highwater::sql {
 namespace {
 
 std::optional<pg::Snapshot::Answer> answer_of(const Session& session, const Source& source) {
-  const PersistentQuery* query = source.kind == SourceKind::table ? session.engine().query_of(source.name) : nullptr;
+  const bool has_answer = source.kind == SourceKind::table || source.is_view;
+  const PersistentQuery* query = has_answer ? session.engine().query_of(source.name) : nullptr;
   if (query == nullptr) return std::nullopt;
   AnswerCheck::Summary summary = AnswerCheck(session, {&query, 1}).summary();
   return pg::Snapshot::Answer{summary.age_ms, std::move(summary.text)};

@@ -46,6 +46,9 @@ def rows_of(words: list[str], ids: range, copies: int) -> str:
 
 
 class CollationsTest(AnswersTest):
+    def start(self, settings=None):
+        return super().start({"ksql.output.topic.name.prefix": self._testMethodName} | (settings or {}))
+
     def capture(self, database, tables: str, settings: dict[str, str]) -> str:
         """Returns the topic."""
         worker = self.platform.start("connect", cluster_settings(self._testMethodName[-20:]))

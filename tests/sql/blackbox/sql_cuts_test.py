@@ -26,6 +26,10 @@ class Cuts(unittest.TestCase):
         self.stack = self.enterContext(contextlib.ExitStack())
         self.deployment = Deployment(self.stack, LAYOUT)
 
+    def consistency_of(self, view):
+        (query,) = self.deployment.execute(f"DESCRIBE {view};")[0]["sourceDescription"]["writeQueries"]
+        return self.deployment.execute(f"EXPLAIN {query['id']};")[0]["queryDescription"]["consistency"]
+
     def assert_none(self, faults):
         self.assertFalse(faults, "\n".join(describe(faults)))
 
@@ -58,8 +62,7 @@ class Cuts(unittest.TestCase):
         for highest in range(4, 44, 4):
             database.run("UPDATE accounts SET balance = balance + CASE WHEN id <= 1000 THEN 1 ELSE -1 END")
             until(PATIENCE, "the transaction", lambda highest=highest: read() or ("0", str(highest)) in seen, is_timed=True)
-        self.assertEqual(self.deployment.execute("EXPLAIN " + self.deployment.execute("DESCRIBE bank;")[0]["sourceDescription"]["writeQueries"][0]["id"] + ";")
-                         [0]["queryDescription"]["consistency"], "CUTS")
+        self.assertEqual(self.consistency_of("bank"), "CUTS")
 
     def test_views_of_a_plain_topic_agree(self):
         self.deployment.execute("CREATE STREAM clicks (page STRING KEY, visitor INT) WITH (kafka_topic='clicks', value_format='JSON', partitions=2);")
@@ -103,6 +106,7 @@ class Cuts(unittest.TestCase):
         for seen in counts:
             self.assertEqual(seen, sorted(seen))
         self.assertEqual(list(self.deployment.changes("gap")), [])
+        self.assertIn(("odd",), sessions[0]("SELECT relname FROM pg_highwater_answers")[0])
 
     def test_a_view_in_event_time_is_read_at_a_cut(self):
         self.deployment.execute("CREATE STREAM clicks (page STRING KEY, visitor INT) WITH (kafka_topic='clicks', value_format='JSON', partitions=2);"
@@ -137,6 +141,7 @@ class Cuts(unittest.TestCase):
             until(PATIENCE, "a later state", lambda: check() or read() or counts[0][-1] > int(held[0][0]))
             self.assertEqual([block(query)[0] for query in (in_countries, in_total)], [held, held])
         total = 10 * next(batches)
+        self.assertEqual(self.consistency_of("countries"), "EVENT_TIME")
         sessions[0]("INSERT INTO clicks VALUES ('page', 3)")
         self.assertEqual([sessions[0](query)[0] for query in (in_total, in_countries)], [[(str(total + 1),)]] * 2)
         for seen in counts:
