@@ -104,7 +104,7 @@ class CutChoice {
     cut_.queries.push_back(query);
   }
 
-  // Without a cut, as after a pause within one, its topic can still be read.
+  // The topic of a view that has stopped without a cut can still be read.
   void add_view(const Source& source) {
     const PersistentQuery* query = sole_view_query(session_, source);
     if (query == nullptr) return;
@@ -112,7 +112,9 @@ class CutChoice {
     const auto has_ends = [&](const CutMachine& machine) {
       return machine.ends_at(source.topic, result.application, newest_cut_of(machine, result)) != nullptr;
     };
-    if (point_.holds() || cuts_.read(has_ends)) add(query);
+    const QueryHealth health = session_.backend.queries.health(*query);
+    const bool runs = !query->paused && !health.is_held && !health.has_failed;
+    if (runs || point_.holds() || cuts_.read(has_ends)) add(query);
   }
 
   SqlResult<void> await_newest() {

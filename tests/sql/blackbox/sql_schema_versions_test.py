@@ -118,7 +118,8 @@ class SchemaVersions(SqlTest):
         select = "AS SELECT k, MAX(v) AS m FROM readings GROUP BY k;"
         self.ksql(f"CREATE MATERIALIZED VIEW highest {select} CREATE MATERIALIZED VIEW summary AS SELECT AVG(m) AS a, COUNT(m) AS n FROM highest;")
         self.assert_rows("SELECT a, n FROM summary;", [[10, 1]])
-        self.write("kept", {"schemaType": "PROTOBUF", "schema": 'syntax = "proto3"; message ConnectDefault1 { int32 M = 1; }'}, b"")
+        self.platform.tool("topics", "--create", "--topic", "kept", "--partitions", "1")
+        self.registry.post("/subjects/kept-value/versions", {"schemaType": "PROTOBUF", "schema": 'syntax = "proto3"; message ConnectDefault1 { int32 M = 1; }'})
         self.ksql(f"CREATE MATERIALIZED VIEW kept WITH (kafka_topic='kept') {select}")
         self.assertEqual(self.registry.get("/subjects/kept-value/versions").json(), [1])
 
