@@ -210,6 +210,8 @@ class TwoTeams(unittest.TestCase):
             for name in ("data", "hush", "copy", "spare")) + """INSERT INTO b_copy WITH (QUERY_ID='B_QUERY') SELECT * FROM b_data;
             CREATE FUNCTION b_function() RETURNS INT RETURN 1;
             CREATE TABLE b_rows (k STRING PRIMARY KEY, hush INT) WITH (KAFKA_TOPIC='b.data', VALUE_FORMAT='JSON');
+            CREATE VIEW b_view AS SELECT k FROM b_data; CREATE SCHEMA b_schema;
+            CREATE MATERIALIZED VIEW b_keys WITH (KAFKA_TOPIC='b.keys') AS SELECT k FROM b_data;
             CREATE SOURCE TABLE b_table (k STRING PRIMARY KEY, hush INT) WITH (KAFKA_TOPIC='b.data', VALUE_FORMAT='JSON');"""}))
         until(PATIENCE, "the processing log", lambda: "B_QUERY" in self.services["console"].get(f"/api/topics/{PROCESSING_LOG}/records").text)
         push = self.enterContext(sql.open("POST", "/query-stream", {"sql": "SELECT * FROM b_data EMIT CHANGES;"}))
