@@ -8,6 +8,7 @@ namespace highwater::cdc {
 namespace {
 
 constexpr std::string_view column_types_prefix = "types:";
+constexpr std::string_view column_id_prefix = "id:";
 
 std::string unescaped_field(std::string_view text) {
   std::string name;
@@ -22,20 +23,36 @@ std::string unescaped_field(std::string_view text) {
   return name;
 }
 
+std::string escaped_field(std::string_view name) {
+  constexpr std::string_view digits = "0123456789ABCDEF";
+  std::string text;
+  for (const char letter : name) {
+    const auto byte = static_cast<unsigned char>(letter);
+    const bool is_plain = byte < 0x80 && (std::isalnum(byte) != 0 || letter == '_');
+    text += is_plain ? std::string{letter} : std::string{'%', digits[byte / 16U], digits[byte % 16U]};
+  }
+  return text;
+}
+
 }  // namespace
 
+ColumnType column_id_entry(const std::string& field, std::string_view id) {
+  return {field, std::string(column_id_prefix) + escaped_field(id)};
+}
+
+bool is_column_id(const ColumnType& entry) { return entry.type.starts_with(column_id_prefix); }
+
+std::string column_id(std::span<const ColumnType> stated, std::string_view field) {
+  for (const ColumnType& entry : stated)
+    if (entry.field == field && is_column_id(entry))
+      return unescaped_field(std::string_view(entry.type).substr(column_id_prefix.size()));
+  return std::string(field);
+}
+
 std::string column_types_text(const std::vector<ColumnType>& columns) {
-  constexpr std::string_view digits = "0123456789ABCDEF";
   std::string text(column_types_prefix);
-  for (const ColumnType& column : columns) {
-    text += ' ';
-    for (const char letter : column.field) {
-      const auto byte = static_cast<unsigned char>(letter);
-      const bool is_plain = byte < 0x80 && (std::isalnum(byte) != 0 || letter == '_');
-      text += is_plain ? std::string{letter} : std::string{'%', digits[byte / 16U], digits[byte % 16U]};
-    }
-    text.append("=").append(column.type);
-  }
+  for (const ColumnType& column : columns)
+    text.append(" ").append(escaped_field(column.field)).append("=").append(column.type);
   return text;
 }
 

@@ -2,6 +2,7 @@
 // header carries them, so that keys, values and schemas stay Debezium's; see docs/formats/connectors.md.
 #pragma once
 
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -19,6 +20,12 @@ struct ColumnType {
 
   bool operator==(const ColumnType&) const = default;
 };
+
+// A column keeps its id when it is renamed, and no other column of its table ever gets that id. The id is the name of
+// the field, unless the header has this entry for it.
+ColumnType column_id_entry(const std::string& field, std::string_view id);
+bool is_column_id(const ColumnType& entry);
+std::string column_id(std::span<const ColumnType> stated, std::string_view field);
 
 std::string column_types_text(const std::vector<ColumnType>& columns);
 // Also finds the text within JSON, as a header converter may have written it. Skips what is malformed.

@@ -51,6 +51,7 @@ struct Column {
   ColumnRole role = ColumnRole::value;  // never primary_key: a table's keys are `key` too
   std::string header_key;
   Generation generation = {};
+  std::string id = {};  // of a captured column: see cdc::column_id(). If it is empty, events go by the name
 };
 using Columns = std::vector<Column>;
 
@@ -105,6 +106,10 @@ struct Source {
   std::optional<std::vector<std::string>> shown;
   // Of a captured table whose columns were inferred: those of the database that its events lack.
   std::vector<std::string> absent = {};
+  // Of a captured table: the database's columns, also undeclared ones, in the last definition that it has followed.
+  Columns described = {};
+  std::int64_t described_ms = 0;  // the time of that definition
+  bool is_dropped = false;        // the database no longer has the table
   std::string statement;
   // These follow from the query of a derived source, in milliseconds.
   std::optional<std::int64_t> window_lifetime;  // see Plan

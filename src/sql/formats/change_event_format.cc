@@ -147,8 +147,9 @@ DatabaseType stated_type(std::span<const cdc::ColumnType> stated, std::string_vi
   auto found = std::ranges::find(stated, column, &cdc::ColumnType::field);
   if (found == stated.end())
     found = std::ranges::find_if(stated, [&](const auto& it) { return serde::equal_ignoring_case(it.field, column); });
-  return found == stated.end() || found->type.starts_with(collation_prefix) ? DatabaseType()
-                                                                            : parse_database_type(found->type);
+  return found == stated.end() || found->type.starts_with(collation_prefix) || cdc::is_column_id(*found)
+             ? DatabaseType()
+             : parse_database_type(found->type);
 }
 
 // Nothing unless the entry is of a column that the events lack.
