@@ -16,6 +16,7 @@
 namespace highwater::sql {
 
 class SystemFunctions;
+struct DatabaseSource;
 
 // A view that stores nothing. The parser puts its query wherever a statement names it.
 struct PlainView {
@@ -34,6 +35,7 @@ struct Catalog {
   std::set<std::string> schemas = {};                                  // without public
   // By a topic that dropped materialized views have left: the last of them, with the columns of all.
   std::map<std::string, SourcePtr> dropped_views = {};
+  std::map<std::string, std::shared_ptr<const DatabaseSource>> databases = {};  // of CREATE SOURCE ... FROM
 
   bool has_relation(const std::string& name) const { return sources.contains(name) || views.contains(name); }
   // Empty for public. A quoted name may have a dot of its own.

@@ -216,6 +216,10 @@ bool changes_schema(StatementKind kind) {
   return kind == StatementKind::create_schema || kind == StatementKind::drop_schema;
 }
 
+bool changes_database(StatementKind kind) {
+  return kind == StatementKind::create_database || kind == StatementKind::drop_database;
+}
+
 bool controls_queries(StatementKind kind) {
   return kind == StatementKind::terminate || kind == StatementKind::pause || kind == StatementKind::resume;
 }
@@ -446,6 +450,8 @@ SqlResult<Applied> Engine::dispatch(const Statement& statement, const Command& c
   if (kind == StatementKind::drop_view) return drop_view(statement);
   if (kind == StatementKind::rename_view) return rename_view(statement);
   if (changes_schema(kind)) return change_schema(statement, command);
+  if (kind == StatementKind::create_database) return create_database(statement, command);
+  if (kind == StatementKind::drop_database) return drop_database(statement, command);
   if (kind == StatementKind::insert_select) {
     HW_ASSIGN(const SourcePtr target, catalog_.require_source(statement.name, statement.position));
     HW_TRY(check_insert_target(*target));

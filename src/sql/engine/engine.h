@@ -132,6 +132,8 @@ bool changes_function(StatementKind kind);
 bool changes_view(StatementKind kind);
 // CREATE SCHEMA and DROP SCHEMA.
 bool changes_schema(StatementKind kind);
+// CREATE SOURCE ... FROM and DROP SOURCE.
+bool changes_database(StatementKind kind);
 // TERMINATE, PAUSE and RESUME.
 bool controls_queries(StatementKind kind);
 // Whether the statement's name is that of a source, which may be a new one.
@@ -205,6 +207,11 @@ class Engine {
   SqlResult<Applied> rename_view(const Statement& statement);
   SqlResult<Applied> change_schema(const Statement& statement, const Command& command);
   void note_dropped_view(const Source& view);
+
+  // These are in database_sources.cc.
+  SqlResult<Applied> create_database(const Statement& statement, const Command& command);
+  SqlResult<Applied> drop_database(const Statement& statement, const Command& command);
+  void note_schema_source(const std::string& schema, const Command& command);
 
   SqlResult<void> check_new_name(const Statement& statement) const;
   SqlResult<std::string> choose_query_id(const Statement& statement) const;

@@ -365,6 +365,7 @@ SqlResult<Applied> Engine::change_schema(const Statement& statement, const Comma
     HW_TRY(check_schema_name(name, catalog_));
     catalog_.schemas.insert(name);
     schema_owners_[name] = command.user;
+    note_schema_source(name, command);
     return Applied{subject + " created."};
   }
   if (is_built_in) return invalid(subject + " cannot be dropped.");

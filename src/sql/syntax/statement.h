@@ -195,6 +195,8 @@ enum class StatementKind : std::uint8_t {
   rename_view,         // name, value: the new name without its schema; conditional
   create_schema,       // name, conditional
   drop_schema,         // name, conditional, cascades
+  create_database,     // CREATE SOURCE ... FROM: name, database, properties, conditional; `text` has no secret
+  drop_database,       // DROP SOURCE: name, conditional, cascades
   terminate,           // name or all
   pause,               // name or all
   resume,              // name or all
@@ -212,6 +214,7 @@ enum class StatementKind : std::uint8_t {
   show_properties,     //
   show_types,          //
   show_variables,      //
+  show_databases,      // SHOW SOURCES
   show_connectors,     // value: "SOURCE", "SINK" or empty
   show_plugins,        // SHOW CONNECTOR PLUGINS
   describe_source,     // name, extended
@@ -240,6 +243,8 @@ struct NameUse {
   std::optional<std::size_t> alias_offset = {};  // of a missing alias; after TUMBLE or HOP, of any
   bool is_within_with = false;                   // a name of WITH could hide another name there
 };
+
+struct DatabaseClause;
 
 struct Statement {
   StatementKind kind = StatementKind::select;
@@ -275,6 +280,7 @@ struct Statement {
   TextSpan query_span = {};
   std::vector<NameUse> inputs = {};  // as written, whereas `query` has the queries of plain views in their places
   bool expands_views = false;
+  std::shared_ptr<const DatabaseClause> database = {};
 };
 
 // SQL text that parses to the same tree.
