@@ -24,6 +24,9 @@ struct PlainView {
   std::string query;
   std::string expansion;         // the query, with the names of the columns and the meaning of `*` at its creation
   std::set<std::string> inputs;  // the sources and views that it names
+  // The captured tables among them, as they were at its creation. The database may rename their columns.
+  std::vector<SourcePtr> tables = {};
+  std::string written = {};  // the expansion for those columns
 };
 
 struct Catalog {

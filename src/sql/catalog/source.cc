@@ -38,7 +38,50 @@ std::string stored_type_name(const Type& type) {
   return database_type_name((is_of_elements ? type.element() : type).database_type());
 }
 
+// All that schema_text() leaves out.
+void add_column_details(const Columns& columns, Json& json) {
+  const Collation usual{default_collation(columns)};
+  Json types = Json::object(), generated = Json::object(), collations = Json::object(), ids = Json::object();
+  for (const Column& column : columns) {
+    if (const std::string name = stored_type_name(column.type); !name.empty()) types.add(column.name, name);
+    if (!column.generation.expression.empty()) generated.add(column.name, column.generation.expression);
+    if (const Collation& own = column.type.collation(); own != usual && !own.name.empty())
+      collations.add(column.name, own.name);
+    if (!column.id.empty()) ids.add(column.name, column.id);
+  }
+  if (types.size() > 0) json.add("databaseTypes", std::move(types));
+  if (generated.size() > 0) json.add("generated", std::move(generated));
+  if (!usual.name.empty()) json.add("collation", usual.name);
+  if (collations.size() > 0) json.add("collations", std::move(collations));
+  if (ids.size() > 0) json.add("ids", std::move(ids));
+}
+
+SqlResult<Columns> columns_from_json(const Json& json) {
+  HW_ASSIGN(Columns columns, parse_schema(json["schema"].text()));
+  for (Column& column : columns) {
+    column.type = column.type.with_database_type(parse_database_type(json["databaseTypes"][column.name].text()));
+    column.generation.expression = json["generated"][column.name].text();
+    column.id = json["ids"][column.name].text();
+    const Json* own = json["collations"].find(column.name);
+    column.type = column.type.with_collation(own != nullptr ? Collation{own->text(), Collation::Origin::column}
+                                                            : Collation{json["collation"].text()});
+  }
+  return columns;
+}
+
 }  // namespace
+
+bool is_same_column(const Column& first, const Column& second) {
+  if (!first.id.empty() && !second.id.empty()) return first.id == second.id;
+  const auto identity = [](const Column& it) { return upper_case(it.id.empty() ? it.name : it.id); };
+  return first.id.empty() && second.id.empty() ? first.name == second.name : identity(first) == identity(second);
+}
+
+const Column* find_successor(const Column& column, const Columns& columns) {
+  auto found = std::ranges::find_if(columns, [&](const Column& it) { return is_same_column(it, column); });
+  if (found == columns.end()) found = std::ranges::find(columns, column.name, &Column::name);
+  return found == columns.end() ? nullptr : &*found;
+}
 
 std::string default_collation(const Columns& columns) {
   for (const Column& column : columns)
@@ -177,21 +220,11 @@ Json source_to_json(const Source& source) {
     Json& names = json.add("absent", Json::array());
     for (const std::string& name : source.absent) names.push(name);
   }
-  Json types = Json::object();
-  for (const Column& column : source.columns)
-    if (const std::string name = stored_type_name(column.type); !name.empty()) types.add(column.name, name);
-  if (types.size() > 0) json.add("databaseTypes", std::move(types));
-  Json generated = Json::object();
-  for (const Column& column : source.columns)
-    if (!column.generation.expression.empty()) generated.add(column.name, column.generation.expression);
-  if (generated.size() > 0) json.add("generated", std::move(generated));
-  const Collation usual{default_collation(source.columns)};
-  Json collations = Json::object();
-  for (const Column& column : source.columns)
-    if (const Collation& own = column.type.collation(); own != usual && !own.name.empty())
-      collations.add(column.name, own.name);
-  if (!usual.name.empty()) json.add("collation", usual.name);
-  if (collations.size() > 0) json.add("collations", std::move(collations));
+  add_column_details(source.columns, json);
+  if (source.described_ms != 0) json.add("describedAt", source.described_ms);
+  if (!source.described.empty())
+    add_column_details(source.described,
+                       json.add("described", Json::object({{"schema", schema_text(source.described)}})));
   return json;
 }
 
@@ -214,14 +247,10 @@ SqlResult<Source> source_from_json(const Json& json) {
   for (const Json& name : json["absent"].items()) source.absent.push_back(name.text());
   if (source.name.empty() || source.topic.empty() || source.partitions < 1)
     return invalid("The stored definition of a stream or table lacks its name, topic or partition count.");
-  HW_ASSIGN(source.columns, parse_schema(json["schema"].text()));
-  for (Column& column : source.columns)
-    column.type = column.type.with_database_type(parse_database_type(json["databaseTypes"][column.name].text()));
-  for (Column& column : source.columns) {
-    column.generation.expression = json["generated"][column.name].text();
-    const Json* own = json["collations"].find(column.name);
-    column.type = column.type.with_collation(own != nullptr ? Collation{own->text(), Collation::Origin::column}
-                                                            : Collation{json["collation"].text()});
+  HW_ASSIGN(source.columns, columns_from_json(json));
+  source.described_ms = json["describedAt"].as_int().value_or(0);
+  if (const Json* described = json.find("described")) {
+    HW_ASSIGN(source.described, columns_from_json(*described));
   }
   HW_ASSIGN(source.key_format, format_from_json(json["key"]));
   HW_ASSIGN(source.value_format, format_from_json(json["value"]));

@@ -55,6 +55,11 @@ struct Column {
 };
 using Columns = std::vector<Column>;
 
+// Whether these are one column of a captured table, whatever its names.
+bool is_same_column(const Column& first, const Column& second);
+// The same column among `columns`, or else one that has taken its name, as a converted copy does. May be null.
+const Column* find_successor(const Column& column, const Columns& columns);
+
 Columns with_role(const Columns& columns, ColumnRole role);
 // That of the database from which they come, or nothing.
 std::string default_collation(const Columns& columns);
@@ -108,8 +113,7 @@ struct Source {
   std::vector<std::string> absent = {};
   // Of a captured table: the database's columns, also undeclared ones, in the last definition that it has followed.
   Columns described = {};
-  std::int64_t described_ms = 0;  // the time of that definition
-  bool is_dropped = false;        // the database no longer has the table
+  std::int64_t described_ms = 0;  // the time of that definition; without one, of its declaration
   std::string statement;
   // These follow from the query of a derived source, in milliseconds.
   std::optional<std::int64_t> window_lifetime;  // see Plan

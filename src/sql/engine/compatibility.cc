@@ -17,23 +17,6 @@ bool has_field_names(FormatKind format) {
   return format == FormatKind::json || format == FormatKind::json_sr || format == FormatKind::avro;
 }
 
-bool is_readable_as(const Type& before, const Type& after, FormatKind format) {
-  if (before.has_form_of(after)) return true;
-  if (format == FormatKind::kafka) return false;
-  if (before.is(TypeKind::integer) && after.is(TypeKind::bigint)) return true;
-  if (before.kind() != after.kind()) return false;
-  if (before.is(TypeKind::decimal))
-    return after.scale() >= before.scale() && after.precision() - after.scale() >= before.precision() - before.scale();
-  for (std::size_t i = 0; i < before.fields().size(); ++i) {
-    const Type::Field& field = before.fields()[i];
-    const std::optional<std::size_t> index = before.is(TypeKind::structure) ? after.field_index(field.name) : i;
-    if (!index || (*index != i && !has_field_names(format)) ||
-        !is_readable_as(field.type, after.fields()[*index].type, format))
-      return false;
-  }
-  return true;
-}
-
 // No other database type changes stored rows.
 DatabaseType padding_of(const Type& type) {
   return type.database_type().kind == DatabaseType::Kind::padded ? type.database_type() : DatabaseType();
@@ -100,6 +83,23 @@ std::optional<std::vector<std::variant<std::size_t, Value>>> key_origins(const P
 }
 
 }  // namespace
+
+bool is_readable_as(const Type& before, const Type& after, FormatKind format) {
+  if (before.has_form_of(after)) return true;
+  if (format == FormatKind::kafka) return false;
+  if (before.is(TypeKind::integer) && after.is(TypeKind::bigint)) return true;
+  if (before.kind() != after.kind()) return false;
+  if (before.is(TypeKind::decimal))
+    return after.scale() >= before.scale() && after.precision() - after.scale() >= before.precision() - before.scale();
+  for (std::size_t i = 0; i < before.fields().size(); ++i) {
+    const Type::Field& field = before.fields()[i];
+    const std::optional<std::size_t> index = before.is(TypeKind::structure) ? after.field_index(field.name) : i;
+    if (!index || (*index != i && !has_field_names(format)) ||
+        !is_readable_as(field.type, after.fields()[*index].type, format))
+      return false;
+  }
+  return true;
+}
 
 SqlResult<void> check_compatible_columns(const Source& existing, const Source& replacement) {
   const Columns keys = existing.columns_of(RecordPart::key);
@@ -194,7 +194,8 @@ bool reads_changed_type(const Plan& plan, const Source& current) {
   if (orders_by_earlier_labels(plan, current)) return true;
   return std::ranges::any_of(columns_read(plan, current.name), [&](const Column& column) {
     const Column* now = current.find(column.name);
-    return now != nullptr && (now->type != column.type || padding_of(now->type) != padding_of(column.type));
+    return now != nullptr && (now->type != column.type || padding_of(now->type) != padding_of(column.type) ||
+                              !is_same_column(*now, column) || now->role != column.role);
   });
 }
 

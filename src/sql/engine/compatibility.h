@@ -7,6 +7,8 @@
 
 namespace highwater::sql {
 
+// Whether a value that was written with the first type can be read with the second one.
+bool is_readable_as(const Type& before, const Type& after, FormatKind format);
 // The keys stay. Numbers may get wider, and value columns and fields may be added. A view may also lose value columns.
 SqlResult<void> check_compatible_columns(const Source& existing, const Source& replacement);
 // For types that the former accepts: whether `after` has numbers that `before` cannot hold.

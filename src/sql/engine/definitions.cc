@@ -8,6 +8,7 @@
 #include "sql/engine/captured_types.h"
 #include "sql/engine/source_rules.h"
 #include "sql/engine/with_clause.h"
+#include "sql/formats/change_event_format.h"
 #include "sql/formats/view_format.h"
 #include "sql/plan/generated_columns.h"
 #include "sql/syntax/parser.h"
@@ -145,6 +146,11 @@ class SourceBuilder {
     for (const RecordPart part : {RecordPart::key, RecordPart::value}) HW_TRY(choose_format(part, nullptr));
     HW_TRY(read_envelope());
     HW_TRY(choose_topic(std::nullopt));
+    if (const DefinitionPtr definition = usable_definition()) {
+      HW_TRY(take_definition(*definition, statement_.or_replace ? existing.get() : nullptr));
+      return finish();
+    }
+    if (source_.has_envelope) source_.described_ms = context_.environment.now_ms();
     for (const RecordPart part : {RecordPart::key, RecordPart::value}) HW_TRY(infer(part));
     if (source_.columns.empty())
       return invalid("The statement declares no columns, and its format has no schema to infer them from.");
@@ -164,7 +170,7 @@ class SourceBuilder {
     const SourcePtr replaced = statement_.or_replace ? context_.catalog.find_source(source_.name) : nullptr;
     // The readers of a view rely on the names and the order of its columns.
     if (source_.is_view && (!replaced || replaced->shown)) source_.shown.emplace();
-    if (replaced) source_.columns = time_columns_of(*replaced);
+    if (replaced && !context_.needs_new_topic) source_.columns = time_columns_of(*replaced);
     HW_ASSIGN(const auto plan, plan_query(*statement_.query, context_.catalog, context_.properties,
                                           QueryUse::persistent, &source_, context_.layout));
     const Source& input = *plan->analysis.sources[0].source;
@@ -177,7 +183,8 @@ class SourceBuilder {
     source_.window = plan->window;
     if (source_.is_view) source_.kind = plan->analysis.kind;
     HW_TRY(check_sink(*plan, source_));
-    if (source_.topic.empty() && replaced && replaced->derived) source_.topic = replaced->topic;
+    if (source_.topic.empty() && replaced && replaced->derived && !context_.needs_new_topic)
+      source_.topic = replaced->topic;
     HW_TRY(inherit_formats(input, *plan, replaced.get()));
     if (source_.topic.empty()) HW_TRY(choose_default_topic());
     HW_ASSIGN(auto inherited, describe(input.topic));
@@ -188,7 +195,8 @@ class SourceBuilder {
     if (inherited->retention_ms > 0) extend_retention(*plan, *inherited->retention_ms);
     HW_ASSIGN(inherited->history_ms, needed_history(*plan));
     HW_TRY(choose_topic(inherited));
-    const ViewOrigin origin{replaced.get(), new_topic_.has_value(), with_.has("VALUE_FORMAT")};
+    const ViewOrigin origin{context_.needs_new_topic ? nullptr : replaced.get(), new_topic_.has_value(),
+                            with_.has("VALUE_FORMAT")};
     if (source_.is_view) HW_TRY(keep_nulls(source_, origin, context_.environment.registry()));
     return finish();
   }
@@ -208,11 +216,11 @@ class SourceBuilder {
       source_.topic = number == 1 ? first : fmt::format("{}_{}", first, number);
       if (std::ranges::any_of(context_.catalog.sources, writes_it)) continue;
       const auto former = context_.catalog.dropped_views.find(source_.topic);
-      if (former != context_.catalog.dropped_views.end() && source_.is_view) {
+      if (former != context_.catalog.dropped_views.end() && source_.is_view && !context_.needs_new_topic) {
         HW_ASSIGN(const bool is_usable, can_follow(*former->second));
         if (is_usable) return {};
       } else {
-        if (number == 1) return {};
+        if (number == 1 && !context_.needs_new_topic) return {};
         // A topic with a number may be anybody's.
         HW_ASSIGN(const auto other, describe(source_.topic));
         if (!other) return {};
@@ -390,6 +398,41 @@ class SourceBuilder {
     return {};
   }
 
+  DefinitionPtr usable_definition() const {
+    if (!source_.has_envelope || source_.key_format.schema_id || source_.value_format.schema_id) return nullptr;
+    DefinitionPtr definition = context_.environment.table_definition(source_.topic);
+    return definition && !definition->table.is_dropped ? definition : nullptr;
+  }
+
+  SqlResult<void> take_definition(const StatedDefinition& definition, const Source* existing) {
+    for (const auto& [part, written] :
+         {std::pair{RecordPart::key, definition.table.key_format}, {RecordPart::value, definition.table.value_format}})
+      if (const FormatKind kind = source_.format_of(part).kind;
+          !written.empty() && written != format_name(kind) && uses_registry(kind))
+        return invalid(fmt::format("The connector writes topic '{}' in the format {}, but the statement uses {}.",
+                                   source_.topic, written, format_name(kind)));
+    const Columns declared = source_.columns;
+    if (with_role(declared, ColumnRole::value).empty()) {
+      HW_TRY(infer_described_columns(source_, definition));
+      for (Column& column : source_.columns)
+        if (const auto key = std::ranges::find(declared, column.name, &Column::name); key != declared.end())
+          column.type = columns_as_described({*key}, definition.table).front().type;
+    } else {
+      add_declared_types(source_, statement_.columns, context_.catalog);
+      source_.shown = database_order(existing);
+      HW_ASSIGN(const std::optional<Source> followed, follow_definition(source_, definition));
+      source_ = followed.value_or(source_);
+      for (const Column& column : with_role(declared, ColumnRole::value))
+        if (source_.find(column.name) == nullptr) return invalid(absent_column_text(source_, column.name));
+    }
+    for (const Column& key : with_role(declared, ColumnRole::key))
+      if (const Column* now = source_.find(key.name); now == nullptr || now->role != ColumnRole::key)
+        return invalid(fmt::format("{} is not in the key of the database's table, which is ({}).",
+                                   quote_identifier(key.name), schema_text(source_.columns_of(RecordPart::key))));
+    return existing == nullptr && !rounded_keys(source_).empty() ? context_.environment.check_captured_keys(source_)
+                                                                 : SqlResult<void>();
+  }
+
   SqlResult<void> infer(RecordPart part) {
     DataFormat& format = source_.format_of(part);
     if (!source_.columns_of(part).empty()) {
@@ -488,6 +531,10 @@ SqlResult<Definition> altered(const Statement& statement, const DefinitionContex
   Source source = *existing;
   source.columns.insert(source.columns.end(), added.begin(), added.end());
   source.value_format.schema_id.reset();
+  if (const DefinitionPtr stated = source.has_envelope ? context.environment.table_definition(source.topic) : nullptr) {
+    HW_ASSIGN(const std::optional<Source> followed, follow_definition(source, *stated));
+    return Definition{followed.value_or(source)};
+  }
   if (source.has_envelope) HW_TRY(add_database_types(source, existing.get(), context.environment));
   if (source.has_envelope) HW_TRY(settle_unsent_columns(source, existing.get(), ColumnOrigin::declared));
   return Definition{std::move(source)};

@@ -18,6 +18,7 @@ struct DefinitionContext {
   Environment& environment;
   Effects effects;
   StateLayout layout;
+  bool needs_new_topic = false;  // a view's rows no longer fit the records in its topic
 };
 
 // Only reads from the environment.

@@ -159,6 +159,7 @@ Json Command::to_json() const {
   if (changes_owner) json.add("changesOwner", true);
   if (rebuilds) json.add("rebuilds", true);
   if (renews) json.add("renews", true);
+  if (follows_tables) json.add("followsTables", true);
   if (stage) json.add("stage", stage == QueryStage::live ? "live" : "publishing");
   return json;
 }
@@ -174,7 +175,8 @@ SqlResult<Command> Command::from_json(const Json& json) {
                   .keeps_layout = json["keepsLayout"] == Json(true),
                   .changes_owner = json["changesOwner"] == Json(true),
                   .rebuilds = json["rebuilds"] == Json(true),
-                  .renews = json["renews"] == Json(true)};
+                  .renews = json["renews"] == Json(true),
+                  .follows_tables = json["followsTables"] == Json(true)};
   for (const auto& [name, fact] : layout_facts)
     command.layout.*fact = std::ranges::count(json["layout"].items(), Json(name)) > 0;
   if (json.contains("stage"))
@@ -322,9 +324,9 @@ SqlResult<void> Engine::check_new_name(const Statement& statement) const {
   return check_room(catalog_.functions, max_defined_functions, "defined functions");
 }
 
-SqlResult<Command> Engine::complete(Command command, const Statement& parsed, Environment& environment,
-                                    Effects effects) const {
-  HW_ASSIGN(const Statement statement, with_current_views(parsed));
+SqlResult<Command> Engine::complete(Command command, const Statement& parsed, Environment& environment, Effects effects,
+                                    ViewTopic topic) const {
+  HW_ASSIGN(const Statement statement, with_current_views(parsed, command));
   HW_TRY(check_new_name(statement));
   const Properties& properties = command.properties;
   std::optional<Definition> definition;
@@ -338,14 +340,16 @@ SqlResult<Command> Engine::complete(Command command, const Statement& parsed, En
   }
   if (command.renews && statement.read_only) {
     // Inferred columns stay as they are.
-    const auto source = std::make_shared<Source>(*latest_source(statement.name));
-    HW_ASSIGN(const auto topic, environment.describe_topic(source->topic));
-    if (topic) source->partitions = topic->partitions;
-    if (source->has_envelope) HW_TRY(add_database_types(*source, latest_source(statement.name).get(), environment));
+    const auto source = std::make_shared<Source>(*described_source(statement.name));
+    HW_ASSIGN(const auto settings, environment.describe_topic(source->topic));
+    if (settings) source->partitions = settings->partitions;
+    if (source->has_envelope && source->described.empty())
+      HW_TRY(add_database_types(*source, latest_source(statement.name).get(), environment));
     command.source = source;
   } else if (defines_source(statement)) {
     const Catalog current = catalog_for(command);
-    const DefinitionContext context{current, properties, environment, effects, layout_for(command)};
+    const DefinitionContext context{current, properties,          environment,
+                                    effects, layout_for(command), topic == ViewTopic::other};
     HW_ASSIGN(definition, located(define(statement, context), statement.position));
     command.source = std::make_shared<Source>(definition->source);
   }
@@ -412,11 +416,21 @@ std::vector<std::string> Engine::topics_named_by(const Statement& statement) con
 }
 
 SqlResult<Applied> Engine::apply(const Command& command) {
+  SqlResult<Applied> applied = apply_command(command);
+  // A new source or query outdates nothing.
+  if (command.statement.empty() || command.rebuilds || !applied || applied->replaces) note_table_changes();
+  return applied;
+}
+
+SqlResult<Applied> Engine::apply_command(const Command& command) {
   if (command.changes_owner) return change_owner(command);
   if (command.stage) return advance(command);
   if (!command.routes.empty()) return add_routes(command);
-  if (command.statement.empty() && command.source) return take_types(*command.source);
-  HW_ASSIGN(Statement statement, parse_statement({command.statement}, nullptr, catalog_.view_lookup()));
+  if (command.statement.empty() && command.source) return change_table(*command.source);
+  const std::optional<Catalog> planned =
+      command.query_id.empty() || catalog_.views.empty() ? std::nullopt : std::optional(catalog_for(command));
+  HW_ASSIGN(Statement statement,
+            parse_statement({command.statement}, nullptr, (planned ? *planned : catalog_).view_lookup()));
   if (command.replaces) make_replacing(statement);
   std::vector<std::string> topics = topics_named_by(statement);
   SqlResult<Applied> result = dispatch(statement, command);
@@ -427,6 +441,7 @@ SqlResult<Applied> Engine::apply(const Command& command) {
   if (const auto started = queries_.find(command.query_id); started != queries_.end())
     topics = started->second.latest().topics();
   applied.topics = std::move(topics);
+  applied.replaces = statement.or_replace || statement.kind == StatementKind::drop_source;
   return applied;
 }
 
@@ -493,7 +508,7 @@ SqlResult<Applied> Engine::define_source(const Statement& statement, const Comma
   source->statement = alters && existing ? existing->statement + "\n" + statement.text : statement.text;
   if (existing && command.renews) source->skips_errors = existing->skips_errors;
   HW_TRY(check_source(*source));
-  if (existing) HW_TRY(check_replacement(*existing, *source));
+  if (existing) HW_TRY(check_replacement(*existing, *source, command.follows_tables));
   if (existing && existing->is_view) HW_TRY(check_readers(*source));
   source->disorder = existing ? existing->disorder : 0;
   source->order = existing ? existing->order : RowOrder::by_time;
@@ -523,8 +538,10 @@ SqlResult<Applied> Engine::define_source(const Statement& statement, const Comma
                     quote_identifier(source->name), source->topic));
   ended_views_.erase(source->name);
   next_sources_.erase(source->name);
+  described_.erase(source->name);
   (command.rebuilds ? next_sources_ : catalog_.sources)[source->name] = source;
   source_owners_.emplace(source->name, command.user);
+  if (existing && source->has_envelope && !command.rebuilds) rebind_views(source->name);
   return applied;
 }
 

@@ -40,7 +40,7 @@ enum class QueryStage : std::uint8_t {
   building,    // beside the earlier query, into a staging topic
   publishing,  // it answers pull queries, and is paused until the table's topic has its rows
 };
-enum class RenewalCause : std::uint8_t { wider_column, inexact_state, added_partitions };
+enum class RenewalCause : std::uint8_t { wider_column, inexact_state, added_partitions, changed_table };
 
 struct Command {
   // A release that cannot apply a command must stop there, because skipping it would change the ids of later queries.
@@ -49,7 +49,7 @@ struct Command {
 
   std::string statement;
   Properties properties;
-  SourcePtr source;            // what a CREATE or ALTER defines; without a statement, a table with new types
+  SourcePtr source;            // what a CREATE or ALTER defines; without a statement, a captured table that has changed
   std::string query_id;        // of the query that it starts or replaces
   std::string user;            // who sent it, as "User:alice"; empty without login
   Json grants;                 // that user's services::OwnerGrants for the query; null if no loss can be detected
@@ -64,6 +64,7 @@ struct Command {
   Properties topic_ids;             // of the sources of a table's new state, by topic
   bool rebuilds = false;            // the replacement starts with new state, as the running query's successor
   bool renews = false;              // a server repeats the query's statement, because a source has changed
+  bool follows_tables = false;      // a renewal that takes all present types and keys of its sources
   std::optional<QueryStage> stage;  // instead of a statement: the replacement of `query_id` enters this stage
   Properties routes;                // instead of a statement: the latest plan of `query_id` gains these
   std::set<std::string> expired;    // topics that no longer have all records that a table's new state needs
@@ -100,6 +101,8 @@ struct PersistentQuery {
   std::shared_ptr<const PersistentQuery> successor;  // it is building, has the same id, and has no successor
   std::optional<std::uint64_t> predecessor;          // the sequence of the query that it has succeeded
   std::set<std::string> inputs = {};                 // the sources and plain views that its statement names
+  TableChange change = {};                           // of an input since it was planned
+  bool is_frozen = false;                            // it takes no input, because the change would make its rows wrong
 
   // Of its sources and its target.
   std::vector<std::string> topics() const;
@@ -119,6 +122,7 @@ struct Applied {
   SourcePtr topic_to_delete;
   std::vector<std::string> topics;  // of the source or query that the command names
   std::vector<std::string> warnings;
+  bool replaces = false;  // it may have replaced or dropped a source
 };
 
 // Whether prepare() creates topics and registers schemas.
@@ -164,6 +168,14 @@ class Engine {
   // With the tables that are being rebuilt as they will be. New persistent queries are planned with these.
   Catalog latest_catalog() const;
   SourcePtr latest_source(const std::string& name) const;
+  // The same, but a captured table as its database has it, also before its own query is being rebuilt.
+  SourcePtr described_source(const std::string& name) const;
+  // That one, with the names that a plan has for its columns.
+  SourcePtr present_form_of(const Source& read) const { return with_names_of(read, described_source(read.name)); }
+  // The worst one among the sources of the query.
+  TableChange find_change(const PersistentQuery& query) const;
+  // Whether the query reads a captured table whose own query has yet to get the present definition.
+  bool awaits_table(const PersistentQuery& query) const;
   const std::map<std::string, PersistentQuery>& queries() const { return queries_; }
   // The query that CREATE ... AS SELECT or CREATE SOURCE TABLE started for a source, or null.
   const PersistentQuery* query_of(const std::string& source) const;
@@ -180,12 +192,14 @@ class Engine {
   const Properties& system_properties() const { return system_properties_; }
 
  private:
-  SqlResult<Command> complete(Command command, const Statement& parsed, Environment& environment,
-                              Effects effects) const;
+  enum class ViewTopic : bool { same, other };
+  SqlResult<Command> complete(Command command, const Statement& parsed, Environment& environment, Effects effects,
+                              ViewTopic topic = ViewTopic::same) const;
+  SqlResult<Applied> apply_command(const Command& command);
   SqlResult<void> describe_new_state(const Plan& plan, Environment& environment, Effects effects,
                                      Command& command) const;
   SqlResult<void> check_readers(const Source& replacement) const;
-  // These eight are in rebuild.cc.
+  // These are in rebuild.cc.
   SqlResult<Command> choose_replacement(Command command, const Statement& statement, Environment& environment,
                                         Effects effects) const;
   bool may_rebuild(const Statement& statement) const;
@@ -195,10 +209,18 @@ class Engine {
   Catalog catalog_for(const Command& command) const;
   SqlResult<Applied> advance(const Command& command);
   SqlResult<Applied> add_routes(const Command& command);
-  SqlResult<Applied> take_types(const Source& sampled);
+  SqlResult<Command> renew_in_topic(Command command, const Statement& statement, RenewalCause cause,
+                                    Environment& environment, Effects effects) const;
+
+  // These are in table_changes.cc.
+  SqlResult<Applied> change_table(const Source& changed);
+  bool has_captured_input(const Source& source) const;
+  void note_table_changes();
 
   // These are in views.cc.
-  SqlResult<Statement> with_current_views(const Statement& statement) const;
+  SqlResult<Statement> with_current_views(const Statement& statement, const Command& command) const;
+  static void follow_renamed_columns(Catalog& catalog);
+  void rebind_views(const std::string& table);
   std::vector<std::string> readers_of(const std::set<std::string>& names) const;
   SqlResult<void> check_schema_exists(const Statement& statement) const;
   SqlResult<void> check_no_view_reads(const std::string& name) const;
@@ -234,6 +256,7 @@ class Engine {
 
   Catalog catalog_;
   std::map<std::string, SourcePtr> next_sources_;  // the target of each successor, by name
+  std::map<std::string, SourcePtr> described_;     // the captured tables whose own queries must be rebuilt with these
   std::map<std::string, PersistentQuery> queries_;
   std::map<std::string, PersistentQuery> ended_views_;  // the terminated query of each view without one, by name
   Properties source_owners_, schema_owners_, type_owners_, function_owners_;  // an entry for each name in catalog_

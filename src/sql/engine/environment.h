@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "sql/engine/table_following.h"
 #include "sql/formats/schemas.h"
 
 namespace highwater::sql {
@@ -44,6 +45,9 @@ class Environment {
   virtual bool places_keys_like_java() const { return false; }
   // By how much the event times of a source's records precede their timestamps; 0 if that is unknown.
   virtual std::int64_t event_time_delay_ms(const Source&) { return 0; }
+  // What the source of a captured table states about it, or null.
+  virtual DefinitionPtr table_definition(const std::string& /*topic*/) { return nullptr; }
+  virtual std::int64_t now_ms() const { return 0; }
   // The columns of a captured table with the database types of its latest event. Nothing if its topic has no record.
   virtual SqlResult<std::optional<Columns>> captured_columns(const Source&) { return std::nullopt; }
   // Fails if a column of a captured table would round a key of its latest events.

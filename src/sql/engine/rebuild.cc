@@ -5,7 +5,6 @@
 #include <algorithm>
 #include <set>
 
-#include "sql/engine/captured_types.h"
 #include "sql/engine/compatibility.h"
 #include "sql/syntax/lexer.h"
 #include "sql/syntax/parser.h"
@@ -52,7 +51,7 @@ void note_widened_columns(const Plan& plan, const Engine& engine, Properties& pr
   if (!plan.rules.expressions.is_postgres) return;
   std::set<std::string> widened, wide;
   for (const auto& [alias, source] : plan.analysis.sources) {
-    const SourcePtr current = engine.latest_source(source->name);
+    const SourcePtr current = engine.present_form_of(*source);
     for (const Column& column : source->columns) {
       const Column* now = current ? current->find(column.name) : nullptr;
       if (now != nullptr && now->type.is(TypeKind::bigint))
@@ -131,7 +130,7 @@ SqlResult<std::string> choose_rebuild_starts(const PersistentQuery& running, con
 
 std::string find_lost_label(const PersistentQuery& query, const Engine& engine) {
   for (const auto& [alias, source] : query.plan->analysis.sources) {
-    const SourcePtr current = engine.latest_source(source->name);
+    const SourcePtr current = engine.present_form_of(*source);
     if (!current || current == source) continue;
     for (const Column& column : source->columns) {
       const Column* now = current->find(column.name);
@@ -146,7 +145,7 @@ std::string find_lost_label(const PersistentQuery& query, const Engine& engine) 
 std::string find_widened_input(const PersistentQuery& query, const Engine& engine) {
   if (!find_lost_label(query, engine).empty()) return {};
   for (const auto& [alias, source] : query.plan->analysis.sources) {
-    const SourcePtr current = engine.latest_source(source->name);
+    const SourcePtr current = engine.present_form_of(*source);
     if (!current || current == source) continue;
     if (const std::string column = widened_column(*query.plan, *current); !column.empty())
       return fmt::format("{} of {}", quote_identifier(column), quote_identifier(source->name));
@@ -172,7 +171,7 @@ std::string find_inexact_input(const PersistentQuery& query, const Engine& engin
       !(is_source_table ? query.plan->rules.layout.has_millisecond_times : query.target->is_view))
     return {};
   for (const auto& [alias, source] : query.plan->analysis.sources) {
-    const SourcePtr latest = engine.latest_source(source->name);
+    const SourcePtr latest = engine.present_form_of(*source);
     if (!latest) continue;
     // The columns of a SOURCE TABLE change only with its rebuild.
     Source current = *latest;
@@ -216,6 +215,7 @@ SourcePtr Engine::latest_source(const std::string& name) const {
 Catalog Engine::latest_catalog() const {
   Catalog latest = catalog_;
   for (const auto& [name, source] : next_sources_) latest.sources[name] = source;
+  if (!next_sources_.empty()) follow_renamed_columns(latest);
   return latest;
 }
 
@@ -231,9 +231,12 @@ Catalog Engine::catalog_for(const Command& command) const {
     catalog.functions = query.functions;
     catalog.types = query.types;
   }
+  std::map<std::string, SourcePtr> renewed;
   for (const auto& [alias, read] : query.plan->analysis.sources) {
-    const SourcePtr current = catalog.find_source(read->name);
+    SourcePtr current = catalog.find_source(read->name);
     if (!current) continue;
+    // The statement has the names that the columns had when it was written.
+    if (command.renews) current = with_names_of(*read, current);
     const auto source = std::make_shared<Source>(*current);
     source->columns.clear();
     for (const Column& column : (command.renews ? read : current)->columns) {
@@ -241,7 +244,7 @@ Catalog Engine::catalog_for(const Command& command) const {
       const Column* now = current->find(column.name);
       if (now == nullptr) continue;
       const bool stays =
-          before != nullptr &&
+          before != nullptr && !command.follows_tables &&
           (is_finer(before->type, now->type) ? keeps_precision
                                              : command.renews && !follows_type(*query.plan, before->type, now->type));
       const bool keeps_label =
@@ -252,8 +255,12 @@ Catalog Engine::catalog_for(const Command& command) const {
         collation.name = default_collation(read->columns);
       type = type.with_collation(collation);
     }
-    catalog.sources[source->name] = source;
+    for (const Column& key : command.follows_tables ? current->columns_of(RecordPart::key) : Columns())
+      if (source->find(key.name) == nullptr) source->columns.push_back(key);
+    renewed[source->name] = source;
   }
+  for (auto& [name, source] : renewed) catalog.sources[name] = std::move(source);
+  if (command.renews) follow_renamed_columns(catalog);
   return catalog;
 }
 
@@ -292,8 +299,26 @@ SqlResult<Command> Engine::prepare_renewal(const std::string& query_id, RenewalC
       .rebuilds = cause != RenewalCause::wider_column,
       .renews = true};
   note_widened_columns(*query.plan, *this, command.properties);
+  Command following = command;
+  following.keeps_layout = false;
+  following.rebuilds = following.follows_tables = true;
+  const bool follows = cause == RenewalCause::changed_table;
+  if (follows && query.target->kind != SourceKind::table)
+    return invalid("It writes a stream, which cannot take its earlier results back.");
+  SqlResult<Command> renewal = follows ? complete(following, statement, environment, effects)
+                                       : renew_in_topic(std::move(command), statement, cause, environment, effects);
+  const bool may_move = query.target->is_view && query.target->kind == SourceKind::table &&
+                        find_change(query).kind != TableChange::Kind::none &&
+                        std::ranges::count(statement.properties, "KAFKA_TOPIC", &WithProperty::name) == 0;
+  if (renewal || renewal.error().kind != ErrorKind::invalid || !may_move) return renewal;
+  return complete(std::move(following), statement, environment, effects, ViewTopic::other);
+}
+
+SqlResult<Command> Engine::renew_in_topic(Command command, const Statement& statement, RenewalCause cause,
+                                          Environment& environment, Effects effects) const {
+  const PersistentQuery& query = queries_.at(command.query_id).latest();
   const auto has_new_labels = [&](const AliasedSource& read) {
-    const SourcePtr current = latest_source(read.source->name);
+    const SourcePtr current = present_form_of(*read.source);
     return current && orders_by_earlier_labels(*query.plan, *current);
   };
   // Even without state, the query has lost the rows whose labels it could not order.
@@ -362,16 +387,6 @@ SqlResult<void> Engine::check_history(const Plan& plan, Environment& environment
                              quote_identifier(target->name), *command.expired.begin(), loss_remedy()));
 }
 
-SqlResult<Applied> Engine::take_types(const Source& sampled) {
-  for (auto* sources : {&catalog_.sources, &next_sources_}) {
-    const auto found = sources->find(sampled.name);
-    if (found == sources->end()) continue;
-    if (std::optional<Source> table = with_new_types(*found->second, sampled.columns))
-      found->second = std::make_shared<Source>(std::move(*table));
-  }
-  return Applied{};
-}
-
 SqlResult<Applied> Engine::add_routes(const Command& command) {
   const auto found = queries_.find(command.query_id);
   if (found == queries_.end()) return invalid(fmt::format("Unknown query id {}.", command.query_id));
@@ -405,9 +420,13 @@ SqlResult<Applied> Engine::advance(const Command& command) {
     next.predecessor = query.sequence;
     next.paused = query.paused;
     next.resumes = query.resumes;
-    catalog_.sources[next.target->name] = next.target;
-    next_sources_.erase(next.target->name);
+    const std::string name = next.target->name;
+    if (query.target->topic != next.target->topic) note_dropped_view(*query.target);
+    // A captured table may have followed its database meanwhile.
+    catalog_.sources[name] = next.target->has_envelope ? latest_source(name) : next.target;
+    next_sources_.erase(name);
     query = std::move(next);
+    rebind_views(name);
   } else {
     return invalid(
         fmt::format("The command to advance the replacement of query {} does not match the replacement's current "

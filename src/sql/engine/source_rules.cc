@@ -93,7 +93,7 @@ SqlResult<void> check_source(const Source& source) {
   return {};
 }
 
-SqlResult<void> check_replacement(const Source& existing, const Source& replacement) {
+SqlResult<void> check_replacement(const Source& existing, const Source& replacement, bool follows_tables) {
   const auto refuse = [&](std::string_view why) {
     return invalid(fmt::format("Cannot change {}: {}.", quote_identifier(existing.name), why));
   };
@@ -102,15 +102,20 @@ SqlResult<void> check_replacement(const Source& existing, const Source& replacem
   if (existing.is_view != replacement.is_view)
     return refuse("a materialized view and an ordinary stream or table cannot replace each other");
   if (existing.kind != replacement.kind) return refuse("a stream and a table cannot replace each other");
+  // A view moves to a new topic if a migration has changed its types.
+  if (follows_tables && existing.is_view && existing.topic != replacement.topic) return {};
   if (existing.topic != replacement.topic) return refuse("its topic must stay " + quote_string(existing.topic));
   if (!same_encoding(existing.key_format, replacement.key_format) || existing.window != replacement.window ||
       !same_encoding(existing.value_format, replacement.value_format)) {
     return refuse("its formats and window must stay the same");
   }
+  if (follows_tables && existing.has_envelope) return {};
   if (existing.timestamp_column != replacement.timestamp_column ||
       existing.timestamp_format != replacement.timestamp_format) {
     return refuse("its timestamp column must stay the same");
   }
+  // The source has sent its rows in the form of its definition.
+  if (!replacement.described.empty()) return {};
   if (const auto fits = check_compatible_columns(existing, replacement); !fits) return refuse(fits.error().text);
   return {};
 }

@@ -10,7 +10,7 @@ namespace highwater::sql {
 
 SqlResult<void> check_source(const Source& source);
 // A replacement must be able to read the records that the topic has.
-SqlResult<void> check_replacement(const Source& existing, const Source& replacement);
+SqlResult<void> check_replacement(const Source& existing, const Source& replacement, bool follows_tables);
 // A replaced query continues with the offsets and the state of the running one. `redefined` names the functions that
 // both call with different definitions.
 SqlResult<void> check_upgrade(const Plan& running, const Plan& replacement, const std::set<std::string>& redefined);

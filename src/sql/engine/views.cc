@@ -54,7 +54,7 @@ SqlResult<Columns> view_columns(const Statement& statement, const Catalog& catal
   return columns;
 }
 
-std::shared_ptr<const PlainView> make_view(const Statement& statement, Columns columns) {
+std::shared_ptr<const PlainView> make_view(const Statement& statement, Columns columns, std::vector<SourcePtr> tables) {
   std::vector<std::string> names;
   for (const Column& column : columns) names.push_back(column.name);
   PlainView view{.query = query_text(statement)};
@@ -67,6 +67,8 @@ std::shared_ptr<const PlainView> make_view(const Statement& statement, Columns c
                                  renamed.empty() ? "" : " (" + renamed + ")");
   }
   for (const NameUse& input : statement.inputs) view.inputs.insert(input.name);
+  view.tables = std::move(tables);
+  if (!view.tables.empty()) view.written = view.expansion;
   view.shape = std::make_shared<Source>(Source{.name = statement.name,
                                                .kind = SourceKind::table,
                                                .columns = std::move(columns),
@@ -84,6 +86,41 @@ SqlResult<std::shared_ptr<const PlainView>> rebound_view(const PlainView& view, 
   const auto rebound = std::make_shared<PlainView>(view);
   rebound->shape = shape;
   return rebound;
+}
+
+// The select list that gives a table's columns their earlier names. Empty if they still have them.
+std::string earlier_names(const Source& earlier, const Source& table) {
+  std::string list;
+  bool is_needed = false;
+  for (const Column& column : earlier.star_columns()) {
+    const Column* now = find_successor(column, table.columns);
+    is_needed = is_needed || now != table.find(column.name);
+    if (now != nullptr)
+      list += fmt::format("{}{} AS {}", list.empty() ? "" : ", ", quote_identifier(now->name),
+                          quote_identifier(earlier.spelling(column.name)));
+  }
+  return is_needed ? list : "";
+}
+
+// A subquery stands for each captured table that has renamed columns.
+std::string expansion_in(const PlainView& view, const Catalog& catalog) {
+  Properties lists;
+  for (const SourcePtr& earlier : view.tables)
+    if (const SourcePtr table = catalog.find_source(earlier->name); table && table != earlier)
+      if (std::string list = earlier_names(*earlier, *table); !list.empty()) lists[table->name] = std::move(list);
+  if (lists.empty()) return view.written;
+  std::string text;
+  std::size_t copied = 0;
+  for (const NameUse& use : parse_statement({view.written}).value_or(Statement()).inputs) {
+    if (!lists.contains(use.name)) continue;
+    const std::string schema = catalog.schema_of(use.name);
+    text += fmt::format("{} (SELECT {} FROM {}) ", view.written.substr(copied, use.span.begin - copied),
+                        lists.at(use.name), view.written.substr(use.span.begin, use.span.end - use.span.begin));
+    if (use.alias_offset == use.span.end)
+      text += fmt::format("AS {} ", quote_identifier(use.name.substr(schema.empty() ? 0 : schema.size() + 1)));
+    copied = use.span.end;
+  }
+  return text + view.written.substr(copied);
 }
 
 // No name of a store or a topic has that of a view, so the state of every query stays.
@@ -107,7 +144,7 @@ class Renaming {
   SqlResult<std::shared_ptr<const PlainView>> of(const PlainView& view) const {
     HW_ASSIGN(const std::string renamed, text(view.shape->statement));
     HW_ASSIGN(const Statement statement, parse_statement({renamed}));
-    return make_view(statement, view.shape->columns);
+    return make_view(statement, view.shape->columns, view.tables);
   }
 
   SqlResult<void> apply_to(PersistentQuery& query) const {
@@ -175,12 +212,33 @@ SqlResult<void> check_schema_name(const std::string& name, const Catalog& catalo
 }  // namespace
 
 // The statement may have been parsed before another one changed a view.
-SqlResult<Statement> Engine::with_current_views(const Statement& statement) const {
+SqlResult<Statement> Engine::with_current_views(const Statement& statement, const Command& command) const {
   if (!statement.query || (catalog_.views.empty() && !statement.expands_views)) return statement;
-  HW_ASSIGN(Statement current, parse_statement({statement.text, statement.start}, nullptr, catalog_.view_lookup()));
+  const Catalog planned = statement.kind == StatementKind::create_view ? catalog_ : catalog_for(command);
+  HW_ASSIGN(Statement current, parse_statement({statement.text, statement.start}, nullptr, planned.view_lookup()));
   current.or_replace = statement.or_replace;
   current.conditional = statement.conditional;
   return current;
+}
+
+void Engine::follow_renamed_columns(Catalog& catalog) {
+  for (auto& [name, view] : catalog.views) {
+    if (view->tables.empty()) continue;
+    if (std::string expansion = expansion_in(*view, catalog); expansion != view->expansion) {
+      const auto followed = std::make_shared<PlainView>(*view);
+      followed->expansion = std::move(expansion);
+      view = followed;
+    }
+  }
+}
+
+// A view that no longer binds keeps its columns, and its reads fail.
+void Engine::rebind_views(const std::string& table) {
+  if (catalog_.views.empty()) return;
+  follow_renamed_columns(catalog_);
+  for (const std::string& reader : readers_of({table}) | std::views::reverse)
+    if (const auto found = catalog_.views.find(reader); found != catalog_.views.end())
+      found->second = rebound_view(*found->second, catalog_).value_or(found->second);
 }
 
 std::set<std::string> Engine::inputs_of(const std::string& name) const {
@@ -249,7 +307,11 @@ SqlResult<Applied> Engine::define_view(const Statement& statement, const Command
   if (statement.query->emit != Emit::none)
     return invalid("A plain view cannot have EMIT. Add it when you read the view.");
   HW_ASSIGN(Columns columns, view_columns(statement, catalog_));
-  const std::shared_ptr<const PlainView> view = make_view(statement, std::move(columns));
+  std::vector<SourcePtr> tables;
+  for (const NameUse& input : statement.inputs)
+    if (SourcePtr table = catalog_.find_source(input.name); table && table->has_envelope)
+      tables.push_back(std::move(table));
+  const std::shared_ptr<const PlainView> view = make_view(statement, std::move(columns), std::move(tables));
   Catalog changed = catalog_;
   changed.views[name] = view;
   const std::vector<std::string> readers = readers_of({name});
@@ -346,6 +408,7 @@ SqlResult<Applied> Engine::rename_view(const Statement& statement) {
   renaming.move_entry(changed.catalog_.views);
   renaming.move_entry(changed.ended_views_);
   renaming.move_entry(changed.source_owners_);
+  follow_renamed_columns(changed.catalog_);
   Applied applied{fmt::format("{} is now {}.", quote_identifier(name), quote_identifier(new_name))};
   *this = std::move(changed);
   return applied;

@@ -17,6 +17,7 @@
 #include "serde/plain/field_index.h"
 #include "sql/formats/model.h"
 #include "sql/formats/written_record_reader.h"
+#include "sql/formats/written_type.h"
 #include "sql/types/collation.h"
 #include "sql/types/database_type.h"
 #include "sql/types/microseconds.h"
@@ -46,6 +47,12 @@ int written_microseconds(const Value& value, const serde::Schema& written) {
   const std::int64_t unit_ns = cdc::time_type_of(written).value_or(cdc::TimeType()).unit_ns;
   if (unit_ns <= 0 || unit_ns > 1000) return 0;
   return static_cast<int>(datetime::floor_mod(value.as_int(), 1'000'000 / unit_ns) * unit_ns / 1000);
+}
+
+bool is_mysql_envelope(const serde::Schema& envelope) {
+  const auto origin = envelope.field_index("source");
+  const std::string_view connector = origin ? envelope.fields()[*origin].schema.name() : "";
+  return connector.contains(".mysql.") || connector.contains(".mariadb.");
 }
 
 bool has_whole_milliseconds(const serde::Schema& written) {
@@ -152,6 +159,18 @@ DatabaseType stated_type(std::span<const cdc::ColumnType> stated, std::string_vi
              : parse_database_type(found->type);
 }
 
+// The name that the column has in an event with this header. Empty if another column has that name there.
+std::string field_of(const Column& column, std::span<const cdc::ColumnType> stated) {
+  bool is_taken = false;
+  for (const cdc::ColumnType& entry : stated) {
+    if (!cdc::is_column_id(entry)) continue;
+    if (is_same_column(column, {.id = cdc::column_id({&entry, 1}, entry.field)})) return entry.field;
+    is_taken = is_taken || entry.field == column.id;
+  }
+  if (column.id.empty()) return column.name;
+  return is_taken ? "" : column.id;
+}
+
 // Nothing unless the entry is of a column that the events lack.
 std::optional<Generation> stated_generation(std::string_view entry) {
   constexpr std::string_view prefix = "generated:";
@@ -252,12 +271,13 @@ Columns with_database_types(Columns columns, const serde::TypedValue& row, std::
 class ChangeEventCodec final : public RowCodec, public streams::HeaderCodec {
  public:
   ChangeEventCodec(const Source& source, RecordPart part, const Columns& columns, const RegistryPtr& registry)
-      : reader_(source, part, registry), part_(part), unwraps_(source.has_envelope), was_present_(columns.size()) {
+      : reader_(source, part, registry), part_(part), unwraps_(source.has_envelope), declared_ms_(source.described_ms) {
     for (const Column& column : source.columns) declared_.push_back(column.name);
-    for (const Column& column : columns) fields_.push_back({column.name, to_schema(column.type)});
-    for (const Column& column : columns) types_.push_back(column.type);
-    for (const Column& column : columns) generated_.push_back({column.generation.expression});
-    for (const Column& column : columns) paddings_.push_back({column.type.database_type().kind});
+    for (const Column& column : columns) {
+      fields_.push_back({column.name, to_schema(column.type)});
+      const bool is_of_event = source.value_format.schema_id || column.type.database_type().is_computable();
+      columns_.push_back({.column = column, .field = field_of(column, {}), .fitted_at_first = is_of_event});
+    }
   }
 
   std::unique_ptr<Codec> clone() const override { return std::make_unique<ChangeEventCodec>(*this); }
@@ -284,35 +304,50 @@ class ChangeEventCodec final : public RowCodec, public streams::HeaderCodec {
   }
 
  private:
-  struct Padding {
-    DatabaseType::Kind declared = DatabaseType::Kind::none;
-    bool is_stated = false;  // by the current event
-  };
-
-  struct Generated {
-    std::string expression;    // empty for other columns
-    bool has_changed = false;  // by the current event
+  // What the codec knows about one of fields_.
+  struct ReadColumn {
+    Column column;
+    std::string field;             // its name in the current event
+    std::size_t place = 0;         // of that field in the last event
+    bool is_padded = false;        // by the current event
+    bool is_regenerated = false;   // the current event has another expression
+    bool was_present = false;      // in an earlier event
+    bool has_fitted = false;       // an earlier event had the column's type
+    bool fitted_at_first = false;  // the declaration has taken that type from the events
   };
 
   void read_stated_types(std::string_view header) {
     if (header == stated_types_) return;
     stated_types_ = header;
     const std::vector<cdc::ColumnType> stated = cdc::parse_column_types(header);
-    for (std::size_t i = 0; i < fields_.size(); ++i)
-      generated_[i].has_changed = std::ranges::any_of(stated, [&](const cdc::ColumnType& it) {
+    for (ReadColumn& read : columns_) {
+      read.field = field_of(read.column, stated);
+      read.is_padded = !read.field.empty() && stated_type(stated, read.field).kind == DatabaseType::Kind::padded;
+      read.is_regenerated = std::ranges::any_of(stated, [&](const cdc::ColumnType& it) {
         const std::optional<Generation> now = stated_generation(it.type);
-        return now && serde::equal_ignoring_case(it.field, fields_[i].name) &&
-               now->expression != generated_[i].expression;
+        return now && serde::equal_ignoring_case(it.field, read.field) &&
+               now->expression != read.column.generation.expression;
       });
-    for (std::size_t i = 0; i < fields_.size(); ++i)
-      paddings_[i].is_stated = stated_type(stated, fields_[i].name).kind == DatabaseType::Kind::padded;
+    }
+  }
+
+  // A table learns of a change from its source before it reads an event of the new shape.
+  bool is_described(const ReadColumn& read) const { return !read.column.id.empty() && !stated_types_.empty(); }
+
+  static std::optional<std::size_t> find_field(ReadColumn& read, const serde::TypedValue& written) {
+    if (read.place < written.value.size() &&
+        cdc::member_of(written.value, written.schema, read.place).name == read.field)
+      return read.place;
+    const std::optional<std::size_t> index = read.field.empty() ? std::nullopt : captured_member(written, read.field);
+    read.place = index.value_or(0);
+    return index;
   }
 
   // The definition decides, since older events may lack the header, and one key must not have two forms.
   void remove_padding(std::size_t column, Value& value) {
     using Kind = DatabaseType::Kind;
-    const auto [declared, is_stated] = paddings_[column];
-    if (declared != Kind::padded && !is_stated) return;
+    const Kind declared = columns_[column].column.type.database_type().kind;
+    if (declared != Kind::padded && !columns_[column].is_padded) return;
     Value unpadded = canonical_value(value, {Kind::padded});
     if (declared == Kind::padded || declared == Kind::unknown) {
       value = std::move(unpadded);
@@ -326,8 +361,8 @@ class ChangeEventCodec final : public RowCodec, public streams::HeaderCodec {
 
   // With other columns than the events' own, different rows would have one key.
   streams::Result<bool> read_key(const serde::TypedValue& key, Row& row) {
-    const auto is_there = [&](const serde::Field& field) { return captured_member(key, field.name).has_value(); };
-    if (key.value.size() != fields_.size() || !std::ranges::all_of(fields_, is_there))
+    const auto is_there = [&](ReadColumn& read) { return find_field(read, key).has_value(); };
+    if (key.value.size() != fields_.size() || !std::ranges::all_of(columns_, is_there))
       return bad_record(
           "the PRIMARY KEY columns are not the fields of the record's key. If the database has changed the key, "
           "create the table and its views again");
@@ -357,7 +392,11 @@ class ChangeEventCodec final : public RowCodec, public streams::HeaderCodec {
 
   Row columns_of(const serde::TypedValue& record, const cdc::Event& event) {
     const auto omitted = event.may_have_placeholders ? placeholders_.find(event.row) : std::vector<std::size_t>();
-    if (unwraps_) return convert_row(event.row, fields_, omitted);
+    if (unwraps_) {
+      Row row = convert_row(event.row, fields_, omitted);
+      if (problem_.empty()) note_changed_types(record, event.row);
+      return row;
+    }
     Row row;
     for (const serde::Field& field : fields_) {
       const bool is_new_row = field.name == "AFTER" && !event.row.value.is_null();
@@ -376,9 +415,10 @@ class ChangeEventCodec final : public RowCodec, public streams::HeaderCodec {
       return row;
     }
     for (std::size_t i = 0; i < fields.size(); ++i) {
-      const std::optional<std::size_t> index = captured_member(written, fields[i].name);
-      if (unwraps_ && !generated_[i].expression.empty()) {
-        if (index || generated_[i].has_changed)
+      const std::optional<std::size_t> index =
+          unwraps_ ? find_field(columns_[i], written) : captured_member(written, fields[i].name);
+      if (unwraps_ && !columns_[i].column.generation.expression.empty()) {
+        if (!is_described(columns_[i]) && (index || columns_[i].is_regenerated))
           problem_ = fmt::format("column {}: its generation has changed. Create the table and its views again",
                                  fields_[i].name);
         continue;
@@ -386,18 +426,19 @@ class ChangeEventCodec final : public RowCodec, public streams::HeaderCodec {
       if (unwraps_) note_presence(i, index.has_value(), written);
       if (!index) continue;
       const cdc::Member member = cdc::member_of(written.value, written.schema, *index);
-      const bool is_precise = part_ == RecordPart::key && is_precise_time(types_[i]);
+      const Type& type = unwraps_ ? columns_[i].column.type : no_type_;
+      const bool is_precise = part_ == RecordPart::key && is_precise_time(type);
       serde::Result<Value> value = std::ranges::count(omitted, *index) > 0 ? Value::bytes(unavailable_mark)
-                                   : is_precise                            ? convert_precise(member, types_[i])
+                                   : is_precise                            ? convert_precise(member, type)
                                                                            : convert_member(member, fields[i].schema);
-      if (value && has_varying_scale(types_[i]) && part_ == RecordPart::value &&
-          would_be_rounded(member, fields[i].schema))
+      if (value && has_varying_scale(type) && part_ == RecordPart::value && would_be_rounded(member, fields[i].schema))
         value = serde::record_error(fmt::format("the number has more than {} places", variable_scale));
       if (!value)
-        problem_ = fmt::format("column {}: {}{}", fields[i].name, value.error().text,
-                               part_ == RecordPart::key ? "" : misfit_remedy);
+        problem_ =
+            fmt::format("column {}: {}{}", fields[i].name, value.error().text,
+                        part_ == RecordPart::key || (unwraps_ && is_described(columns_[i])) ? "" : misfit_remedy);
       row[i] = std::move(value).value_or(Value());
-      if (unwraps_ && part_ == RecordPart::value && contains_varying_scale(types_[i]))
+      if (unwraps_ && part_ == RecordPart::value && contains_varying_scale(type))
         restore_scale(member.value, member.schema, row[i]);
       if (unwraps_) remove_padding(i, row[i]);
     }
@@ -407,10 +448,32 @@ class ChangeEventCodec final : public RowCodec, public streams::HeaderCodec {
   // Events from before a column was added lack it too. But they come first, and have no field in its place.
   void note_presence(std::size_t column, bool is_present, const serde::TypedValue& written) {
     if (is_present) {
-      was_present_[column] = true;
-    } else if (was_present_[column] || has_undeclared_field(written)) {
+      columns_[column].was_present = true;
+    } else if (!is_described(columns_[column]) && (columns_[column].was_present || has_undeclared_field(written))) {
       problem_ = fmt::format("column {}: {}. If it was renamed or dropped, replace the table and its views",
                              fields_[column].name, absent_column);
+    }
+  }
+
+  // A conversion that the events have always needed is no change, and neither is their type before the declaration.
+  void note_changed_types(const serde::TypedValue& record, const serde::TypedValue& row) {
+    if (!cdc::has_members(row.value, row.schema)) return;
+    const auto is_later = [&] {
+      const Value time = cdc::member_named(record, "ts_ms").value;
+      return declared_ms_ != 0 && serde::is_integer(time.type()) && time.as_int() > declared_ms_;
+    };
+    for (ReadColumn& read : columns_) {
+      const std::optional<std::size_t> index = is_described(read) ? std::nullopt : find_field(read, row);
+      if (!index) continue;
+      const cdc::Member member = cdc::member_of(row.value, row.schema, *index);
+      const std::optional<WrittenType> written = type_in_event(member);
+      if (!written) continue;
+      if (stands_for(read.column.type, *written) && !reorders_labels(read.column.type, member.schema)) {
+        read.has_fitted = true;
+      } else if (read.has_fitted || (read.fitted_at_first && is_later())) {
+        problem_ = fmt::format("column {}: the database has changed it to {}. Create the table and its views again",
+                               read.column.name, written_type_name(*written));
+      }
     }
   }
 
@@ -437,11 +500,10 @@ class ChangeEventCodec final : public RowCodec, public streams::HeaderCodec {
   WrittenRecordReader reader_;
   RecordPart part_;
   bool unwraps_;
+  std::int64_t declared_ms_;
   std::vector<serde::Field> fields_;
-  std::vector<bool> was_present_;      // for each of them
-  std::vector<Type> types_;            // the same
-  std::vector<Padding> paddings_;      // the same
-  std::vector<Generated> generated_;   // the same
+  std::vector<ReadColumn> columns_;    // for each of them
+  Type no_type_;                       // of a field within an event without ENVELOPE
   std::string stated_types_;           // the last header
   std::vector<std::string> declared_;  // also the columns that are not read
   cdc::Placeholders placeholders_;
@@ -477,20 +539,25 @@ std::optional<Columns> columns_as_captured(const Source& source, const RegistryP
 }
 
 std::optional<Columns> columns_as_captured(const Source& source, const serde::Schema& envelope) {
-  const auto after = envelope.field_index("after"), origin = envelope.field_index("source");
-  if (!after || !origin) return std::nullopt;
-  const serde::Schema& row = envelope.fields()[*after].schema;
-  const std::string_view connector = envelope.fields()[*origin].schema.name();
+  const auto after = envelope.field_index("after");
+  if (!after || !envelope.field_index("source")) return std::nullopt;
   const std::optional<std::string_view> stated = envelope.parameter(cdc::column_types_header);
-  Columns columns = with_database_types(
-      source.columns, {row, Value::container(serde::Type::structure, row.fields().size())},
-      cdc::parse_column_types(stated.value_or("")), connector.contains(".mysql.") || connector.contains(".mariadb."));
+  Columns columns = columns_as_described(
+      source.columns, {.connector = "", .envelope = envelope, .types = cdc::parse_column_types(stated.value_or(""))});
   for (Column& column : columns)
     if (!stated && column.type.contains(TypeKind::string))
       column.type = source.find(column.name)->type.database_type() == DatabaseType()
                         ? column.type.with_database_type({DatabaseType::Kind::unknown})
                         : source.find(column.name)->type;
   return columns;
+}
+
+Columns columns_as_described(Columns columns, const cdc::TableDefinition& table) {
+  const auto after = table.envelope.field_index("after");
+  if (!after) return columns;
+  const serde::Schema& row = table.envelope.fields()[*after].schema;
+  return with_database_types(std::move(columns), {row, Value::container(serde::Type::structure, row.fields().size())},
+                             table.types, is_mysql_envelope(table.envelope));
 }
 
 std::string column_that_rounds(const Source& source, const RegistryPtr& registry, std::string_view key,

@@ -6,6 +6,7 @@
 #include <string_view>
 
 #include "serde/cdc/event.h"
+#include "serde/cdc/table_definition.h"
 #include "sql/formats/topic_format.h"
 
 namespace highwater::sql {
@@ -23,6 +24,8 @@ std::optional<Columns> columns_as_captured(const Source& source, const RegistryP
                                            std::span<const streams::Header> headers);
 // The same from the schema of the events.
 std::optional<Columns> columns_as_captured(const Source& source, const serde::Schema& envelope);
+// The same for these columns, from what their source states.
+Columns columns_as_described(Columns columns, const cdc::TableDefinition& table);
 
 // The name of a key column that would round this key, or nothing.
 std::string column_that_rounds(const Source& source, const RegistryPtr& registry, std::string_view key,

@@ -61,6 +61,8 @@ std::string CaptureTrouble::predicate(std::string_view table) const {
 bool CaptureReports::add(std::string_view key, std::optional<std::string_view> value, std::int64_t timestamp_ms,
                          Instant heard) {
   if (key.starts_with(cdc::writer_key_prefix)) return add_writer(key.substr(cdc::writer_key_prefix.size()), value);
+  if (key.starts_with(cdc::table_key_prefix))
+    return add_definition(std::string(key.substr(cdc::table_key_prefix.size())), value, timestamp_ms);
   const bool is_state = key.starts_with(cdc::state_key_prefix);
   const bool is_gaps = key.starts_with(cdc::gaps_key_prefix);
   if (!is_state && !is_gaps && !key.starts_with(cdc::outputs_key_prefix)) return false;
@@ -139,6 +141,42 @@ bool CaptureReports::add_writer(std::string_view topic, std::optional<std::strin
     writers_.emplace(topic, *id);
   }
   return false;
+}
+
+bool CaptureReports::add_definition(const std::string& topic, std::optional<std::string_view> value,
+                                    std::int64_t timestamp_ms) {
+  std::optional<cdc::TableDefinition> table = value ? cdc::TableDefinition::parse(*value) : std::nullopt;
+  if (value && !table) return false;
+  std::int64_t time_ms = std::clamp<std::int64_t>(timestamp_ms, 1, 253'402'300'799'999);
+  if (const auto known = definitions_.find(topic); known != definitions_.end()) {
+    // The clock of another worker may be behind.
+    time_ms = std::max(time_ms, known->second.first->time_ms + 1);
+    definition_bytes_ -= known->second.second;
+    definitions_.erase(known);
+  }
+  if (const std::size_t size = topic.size() + value.value_or("").size();
+      table && definition_bytes_ + size <= max_definition_bytes) {
+    definition_bytes_ += size;
+    definitions_[topic] = {std::make_shared<StatedDefinition>(std::move(*table), time_ms), size};
+  }
+  return true;
+}
+
+DefinitionPtr CaptureReports::definition_of(const std::string& topic, Instant now) const {
+  const auto found = definitions_.find(topic);
+  if (found == definitions_.end()) return nullptr;
+  const DefinitionPtr& definition = found->second.first;
+  const auto is_author = [&](const Connector* it) {
+    return it->status->connector == definition->table.connector && (!it->is_deleted() || definition->table.is_dropped);
+  };
+  return std::ranges::any_of(speakers_for(topic, now).writers, is_author) ? definition : nullptr;
+}
+
+std::vector<std::string> CaptureReports::described_topics() const {
+  std::vector<std::string> topics;
+  topics.reserve(definitions_.size());
+  for (const auto& entry : definitions_) topics.push_back(entry.first);
+  return topics;
 }
 
 const CaptureReports::Connector* CaptureReports::last_writer(const std::string& topic) const {

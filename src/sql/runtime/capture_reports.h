@@ -12,6 +12,7 @@
 #include "common/foundation/base/time.h"
 #include "serde/cdc/capture_status.h"
 #include "serde/cdc/gap.h"
+#include "sql/engine/table_following.h"
 
 namespace highwater::sql {
 
@@ -54,6 +55,7 @@ class CaptureReports {
   static constexpr Duration silence_limit = Duration::from_ms(5 * cdc::status_interval_ms);
   static constexpr std::size_t max_connectors = 10'000;
   static constexpr std::size_t max_bytes = 16 << 20;  // of the kept records, since a team may write its topic
+  static constexpr std::size_t max_definition_bytes = 64 << 20;
 
   // `heard` is when the record counts as written, so that later ones do not depend on the worker's clock. Returns
   // whether it says something new.
@@ -62,6 +64,10 @@ class CaptureReports {
   // Nothing stands for a tombstone. Returns whether it has other topics than the one before.
   bool add_statement(const std::string& id, std::optional<cdc::CaptureStatement> statement, std::size_t bytes,
                      std::int64_t written_ms);
+
+  // Null unless a connector that speaks for the topic has stated it.
+  DefinitionPtr definition_of(const std::string& topic, Instant now) const;
+  std::vector<std::string> described_topics() const;
 
   bool covers(const std::string& topic) const { return !writers_of(topic).empty(); }
   std::optional<CaptureTrouble> trouble_of(const std::string& topic, Instant now) const;
@@ -107,6 +113,7 @@ class CaptureReports {
   };
 
   bool add_writer(std::string_view topic, std::optional<std::string_view> id);
+  bool add_definition(const std::string& topic, std::optional<std::string_view> value, std::int64_t timestamp_ms);
   const Connector* last_writer(const std::string& topic) const;
   // Those that capture into the topic, have written it, or have its prefix. Each has a status.
   std::vector<const Connector*> writers_of(const std::string& topic) const;
@@ -116,6 +123,8 @@ class CaptureReports {
   std::map<std::string, Connector, std::less<>> connectors_;  // by id
   std::map<std::string, std::string, std::less<>> writers_;   // the last connector's id, by topic
   std::size_t bytes_ = 0;
+  std::map<std::string, std::pair<DefinitionPtr, std::size_t>> definitions_;  // by topic, with the record's size
+  std::size_t definition_bytes_ = 0;
 };
 
 }  // namespace highwater::sql

@@ -24,6 +24,7 @@ constexpr Milliseconds watch_wait_step{20};
 constexpr Milliseconds first_report_limit{4000};  // until a worker has found a new status topic
 constexpr std::int64_t last_events_ms = 15'000;   // for so long after its last report, a connector may still write
 
+constexpr Milliseconds asked_topic_lifetime{60'000};
 constexpr Milliseconds undecided_interval{100};
 constexpr Milliseconds repeated_request_interval{250};
 constexpr std::size_t max_unparsed_statements = 64;
@@ -84,10 +85,12 @@ bool is_captured(const Source& source) {
 }
 
 CaptureWatch::CaptureWatch(const ServerSettings& settings, const CommandLog& commands, PersistentQueries& queries,
-                           streams::CutLog& cuts, ClientsPtr clients, HasLogins has_logins, OnRecovered on_recovered)
+                           streams::CutLog& cuts, TableFollower follower, ClientsPtr clients, HasLogins has_logins,
+                           OnRecovered on_recovered)
     : settings_(settings),
       commands_(commands),
       cuts_(cuts),
+      follower_(std::move(follower)),
       clients_(std::move(clients)),
       has_logins_(has_logins),
       on_recovered_(std::move(on_recovered)),
@@ -191,6 +194,95 @@ std::optional<CaptureAge> CaptureWatch::as_of(const std::string& topic) const {
   return age;
 }
 
+// -- Definitions --
+
+// Another writer that has continued the topic may have other columns.
+DefinitionPtr CaptureWatch::present_definition(const std::string& topic) const {
+  const CaptureReports* reports = reports_on(topic);
+  const Instant now = io::read_monotonic();
+  if (reports == nullptr || (continued_.contains(topic) && reports->trouble_of(topic, now) && !present_trouble(topic)))
+    return nullptr;
+  return reports->definition_of(topic, now);
+}
+
+DefinitionPtr CaptureWatch::definition_of(const std::string& topic) const {
+  const MutexLock lock(mutex_);
+  return present_definition(topic);
+}
+
+std::optional<Error> CaptureWatch::follow_failure(const std::string& topic) const {
+  const MutexLock lock(mutex_);
+  const auto found = follow_failures_.find(topic);
+  return found == follow_failures_.end() ? std::nullopt : std::optional(found->second);
+}
+
+std::map<std::string, DefinitionPtr> CaptureWatch::definitions() const {
+  const MutexLock lock(mutex_);
+  std::map<std::string, DefinitionPtr> all;
+  for (const auto& [name, of_feed] : reports_)
+    for (const std::string& topic : of_feed.reports.described_topics())
+      if (DefinitionPtr definition = present_definition(topic)) all[topic] = std::move(definition);
+  return all;
+}
+
+void CaptureWatch::on_definitions(std::function<void()> notify) {
+  const MutexLock lock(mutex_);
+  on_definitions_.push_back(std::move(notify));
+}
+
+DefinitionPtr CaptureWatch::await_definition(const std::string& topic) {
+  if (DefinitionPtr known = definition_of(topic); known && is_loaded()) return known;
+  {
+    const MutexLock lock(mutex_);
+    asked_[topic] = io::deadline_after(asked_topic_lifetime);
+  }
+  await_pass(io::deadline_after(watch_request_limit));
+  // The workers need a moment to find a new status topic.
+  Instant deadline;
+  if (const MutexLock lock(mutex_); reports_.contains(std::string(cdc::capture_status_topic)))
+    deadline = reports_.at(std::string(cdc::capture_status_topic)).complete;
+  watch_until(deadline, [&] { return definition_of(topic) != nullptr; });
+  return definition_of(topic);
+}
+
+void CaptureWatch::follow_definitions() {
+  const std::set<std::string> topics = [this] {
+    const MutexLock lock(mutex_);
+    return unfollowed_;
+  }();
+  for (const std::string& topic : topics) {
+    const auto is_settled = [this](const std::string& name) {
+      return !feeds_.contains(name) || feeds_.at(name).is_settled;
+    };
+    if (!is_settled(std::string(cdc::capture_status_topic)) || !is_settled(cdc::scoped_status_topic(topic))) continue;
+    const DefinitionPtr definition = definition_of(topic);
+    SqlResult<void> followed;
+    for (auto [table, end] = tables_.equal_range(topic); definition && followed && table != end; ++table)
+      followed = follower_.follow(table->second, definition);
+    const MutexLock lock(mutex_);
+    if (!followed) {
+      follow_failures_.insert_or_assign(topic, followed.error());
+      continue;
+    }
+    follow_failures_.erase(topic);
+    unfollowed_.erase(topic);
+    owes_statements_ = owes_statements_ || withheld_.erase(topic) > 0;
+  }
+}
+
+void CaptureWatch::state_ends(streams::Ends ends) {
+  {
+    const MutexLock lock(mutex_);
+    for (const std::string& topic : unfollowed_) {
+      const auto found = ends.find(topic);
+      if (found == ends.end()) continue;
+      found->second = {.is_withheld = true, .stated_at = found->second.stated_at};
+      withheld_.insert(topic);
+    }
+  }
+  cuts_.state(ends);
+}
+
 // -- The present state of a database --
 
 std::string CaptureWatch::describe_silence(const std::string& topic) const {
@@ -214,13 +306,16 @@ std::map<CaptureWatch::Stater, std::string> CaptureWatch::find_unanswered(const 
   std::map<Stater, std::string> unanswered;
   for (const std::string& topic : topics) {
     if (unstated_.contains(topic)) continue;
+    // Nothing is stated about a table that is gone, and its reads fail.
+    if (const DefinitionPtr definition = present_definition(topic); definition && definition->table.is_dropped)
+      continue;
     const std::vector<Stater> staters = stated_.contains(topic) ? staters_of(topic) : std::vector<Stater>();
     if (staters.empty()) unanswered.try_emplace({}, topic);
     for (const Stater& stater : staters) {
       const KeptStatement* kept = statement_of(stater);
       const auto asked = requests.find(stater);
       if (kept != nullptr && asked != requests.end() && kept->answered >= asked->second &&
-          kept->statement.topics.contains(topic))
+          kept->statement.topics.contains(topic) && !unfollowed_.contains(topic))
         continue;
       unanswered.try_emplace(stater, topic);
     }
@@ -338,8 +433,8 @@ Milliseconds CaptureWatch::step() {
     const MutexLock lock(mutex_);
     return requested_passes_;
   }();
-  if (const LogStatePtr state = commands_.state(); sequence_ != state->sequence) follow_catalog(*state);
   const bool is_asked = std::exchange(begun_passes_, pass) != pass;
+  if (const LogStatePtr state = commands_.state(); is_asked || sequence_ != state->sequence) follow_catalog(*state);
   // Most steps only pass on statements.
   if (!is_asked && !has_news_ && !io::has_passed(pass_due_)) {
     for (auto& [name, feed] : feeds_)
@@ -356,7 +451,12 @@ Milliseconds CaptureWatch::step() {
     find_other_writers();
     checked_ids_.clear();
   }
-  has_news_ = false;
+  // A definition counts once its connector has reported.
+  if (std::exchange(has_news_, false)) {
+    const MutexLock lock(mutex_);
+    for (const auto& [topic, table] : tables_) unfollowed_.insert(topic);
+  }
+  follow_definitions();
   find_copied_statements();
   const bool is_decided = decide_topics();
   note_troubles();
@@ -364,6 +464,8 @@ Milliseconds CaptureWatch::step() {
   const MutexLock lock(mutex_);
   is_loaded_ = !feeds_.empty() && (is_loaded_ || is_settled);
   if (is_settled) finished_passes_ = pass;
+  if (is_settled && std::exchange(has_new_definitions_, false))
+    for (const std::function<void()>& notify : on_definitions_) notify();
   if (feeds_.empty()) return kafka::Task::until_woken;
   const Milliseconds delay = !is_settled ? watch_wait_step : is_decided ? watch_interval : undecided_interval;
   pass_due_ = io::deadline_after(delay);
@@ -373,8 +475,17 @@ Milliseconds CaptureWatch::step() {
 void CaptureWatch::follow_catalog(const LogState& state) {
   const std::set<std::string> earlier = std::exchange(topics_, {});
   std::set<std::string> names;
+  {
+    const MutexLock lock(mutex_);
+    std::erase_if(asked_, [](const auto& entry) { return io::has_passed(entry.second); });
+    for (const auto& [topic, until] : asked_)
+      names.insert({std::string(cdc::capture_status_topic), cdc::scoped_status_topic(topic)});
+  }
+  tables_.clear();
+  follower_.keep_only(state.engine.catalog());
   for (const auto& [name, source] : state.engine.catalog().sources) {
     if (!is_captured(*source)) continue;
+    if (source->has_envelope) tables_.emplace(source->topic, name);
     topics_.insert(source->topic);
     names.insert({std::string(cdc::capture_status_topic), cdc::scoped_status_topic(source->topic)});
     if (has_logins_ == HasLogins::yes && sequence_ >= 0 && !earlier.contains(source->topic))
@@ -437,7 +548,7 @@ void CaptureWatch::pass_kept_statements() {
     for (streams::Ends& ends : statements)
       for (const std::string& topic : misstated_) ends.erase(topic);
   }
-  for (const streams::Ends& ends : statements) cuts_.state(ends);
+  for (streams::Ends& ends : statements) state_ends(std::move(ends));
 }
 
 // The record tells a later server that the workers have had their time to find the topic.
@@ -512,6 +623,7 @@ void CaptureWatch::on_record(const std::string& name, Feed& feed, const kafka::R
       parse_statements(name, feed);
       feed.is_settled = has_news_ = owes_statements_ = true;
     }
+    if (!is_old) follow_definitions();
     if (!is_old) return on_statement(name, id, record.value, io::read_wall().ms);
     if (feed.unparsed.size() == max_unparsed_statements) parse_statements(name, feed);
     feed.unparsed[id] = {std::optional<std::string>(record.value), std::min(record.timestamp, io::read_wall().ms)};
@@ -522,9 +634,15 @@ void CaptureWatch::on_record(const std::string& name, Feed& feed, const kafka::R
   const Instant heard = io::read_monotonic() + Duration::from_ms(is_old ? -age_ms : 0);
   const bool is_news = [&] {
     const MutexLock lock(mutex_);
+    if (key.starts_with(cdc::table_key_prefix)) {
+      has_new_definitions_ = true;
+      if (const std::string topic(key.substr(cdc::table_key_prefix.size())); tables_.contains(topic))
+        unfollowed_.insert(topic);
+    }
     return reports_.at(name).reports.add(key, record.value, record.timestamp, heard);
   }();
   has_news_ = has_news_ || is_news;
+  has_new_definitions_ = has_new_definitions_ || is_news;
   if (is_news && !is_old) note_troubles();
 }
 
@@ -547,7 +665,7 @@ void CaptureWatch::on_statement(const std::string& name, const std::string& id, 
     return !is_overruled(name, id);
   }();
   if (statement && counts && feeds_.at(name).is_settled && feeds_.at(std::string(cdc::capture_status_topic)).is_settled)
-    cuts_.state(ends);
+    state_ends(std::move(ends));
   const MutexLock lock(mutex_);
   const std::size_t bytes = id.size() + value.value_or("").size();
   has_news_ = reports_.at(name).reports.add_statement(id, std::move(statement), bytes, written_ms) || has_news_;

@@ -1,5 +1,6 @@
 // Follows what Connect's workers report about the connectors behind captured tables (serde/cdc/capture_status.h), and
-// tells the log of cuts where their transactions end, or that nobody states this. Thread-safe.
+// tells the log of cuts where their transactions end, or that nobody states this. A table gets a new definition before
+// any cut has the events that follow it. Thread-safe.
 #pragma once
 
 #include <condition_variable>
@@ -14,6 +15,7 @@
 #include "sql/runtime/capture_reports.h"
 #include "sql/runtime/cluster.h"
 #include "sql/runtime/persistent_queries.h"
+#include "sql/runtime/table_follower.h"
 #include "streams/runtime/cut_log.h"
 
 namespace highwater::sql {
@@ -34,7 +36,8 @@ class CaptureWatch {
   // With logins, a statement may create a status topic for the scope of its user.
   enum class HasLogins : bool { no, yes };
   CaptureWatch(const ServerSettings& settings, const CommandLog& commands, PersistentQueries& queries,
-               streams::CutLog& cuts, ClientsPtr clients, HasLogins has_logins, OnRecovered on_recovered);
+               streams::CutLog& cuts, TableFollower follower, ClientsPtr clients, HasLogins has_logins,
+               OnRecovered on_recovered);
 
   void stop() { task_.stop(); }
 
@@ -47,6 +50,17 @@ class CaptureWatch {
   // Waits until the log of cuts has statements with all that the databases of these topics have committed before the
   // call. It skips the topics that nobody states. The error names the connector.
   kafka::Result<void> await_present(const std::set<std::string>& topics, Instant deadline);
+
+  // Null if no connector that speaks for the topic has stated one.
+  DefinitionPtr definition_of(const std::string& topic) const;
+  // Why a table of the topic cannot take that definition, and so gets no later events.
+  std::optional<Error> follow_failure(const std::string& topic) const;
+  // definition_of() for a topic that need not have a table yet. Blocks for a few seconds at most.
+  DefinitionPtr await_definition(const std::string& topic);
+  // By topic: all that the status topics have, while the server reads them.
+  std::map<std::string, DefinitionPtr> definitions() const;
+  // The function runs on the watch's task after each new definition, and must not block.
+  void on_definitions(std::function<void()> notify);
 
   // For a statement about a captured table. Returns a warning if nobody states its transactions. `user` is not
   // null if rights may be limited to a prefix, and creates the status topic there. Blocks for a few seconds at most.
@@ -76,6 +90,9 @@ class CaptureWatch {
 
   kafka::Milliseconds step();
   void follow_catalog(const LogState& state);
+  void follow_definitions();
+  void state_ends(streams::Ends ends);
+  DefinitionPtr present_definition(const std::string& topic) const HW_REQUIRES(mutex_);
   void check(const std::string& name, Feed& feed);
   void read(const std::string& name, Feed& feed);
   void close(const std::string& name, Feed& feed);
@@ -104,13 +121,17 @@ class CaptureWatch {
   const ServerSettings& settings_;
   const CommandLog& commands_;
   streams::CutLog& cuts_;
+  TableFollower follower_;  // only for the task
   ClientsPtr clients_;
   const HasLogins has_logins_;
   OnRecovered on_recovered_;
   // Only for the task.
-  std::set<std::string> topics_;  // of the captured tables
-  std::int64_t sequence_ = -1;    // of the command that they follow from
+  std::set<std::string> topics_;                    // of the captured tables
+  std::multimap<std::string, std::string> tables_;  // the names of those with ENVELOPE, by topic
+  std::int64_t sequence_ = -1;                      // of the command that they follow from
   std::map<std::string, Feed> feeds_;
+  std::set<std::string> withheld_;  // the log of cuts lacks their ends, because their tables lacked a definition
+  bool has_new_definitions_ = false;
   Instant writers_due_ = {};
   std::map<std::string, std::string> checked_ids_;  // by topic: the stated id that was last compared with its own
   Instant pass_due_ = {};                           // until then, a step only reads
@@ -128,6 +149,10 @@ class CaptureWatch {
   std::set<std::string> misstated_ HW_GUARDED_BY(mutex_);
   std::set<std::string> stated_ HW_GUARDED_BY(mutex_);  // a topic is in neither of these two until that is known
   std::set<std::string> unstated_ HW_GUARDED_BY(mutex_);
+  std::set<std::string> unfollowed_ HW_GUARDED_BY(mutex_);  // their tables may lack a definition
+  std::map<std::string, Error> follow_failures_ HW_GUARDED_BY(mutex_);
+  std::map<std::string, Instant> asked_ HW_GUARDED_BY(mutex_);  // until then, their status topics are read
+  std::vector<std::function<void()>> on_definitions_ HW_GUARDED_BY(mutex_);
   std::condition_variable changed_;  // those two, or a statement
   bool is_loaded_ HW_GUARDED_BY(mutex_) = false;
   std::uint64_t requested_passes_ HW_GUARDED_BY(mutex_) = 0;  // each looks for the status topics at once

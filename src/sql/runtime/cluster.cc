@@ -253,6 +253,8 @@ SqlResult<void> ClusterEnvironment::create_topic(const std::string& name, const 
   return {};
 }
 
+std::int64_t ClusterEnvironment::now_ms() const { return io::read_wall().ms; }
+
 SqlResult<std::optional<Columns>> ClusterEnvironment::captured_columns(const Source& source) {
   HW_ASSIGN(const std::optional<TopicExtent> extent, describe_extent(source.topic, 0));
   if (!extent || extent->starts == extent->ends) return columns_as_registered(source, registry_);

@@ -89,13 +89,21 @@ class ClientCache {
 
 class ClusterEnvironment final : public Environment {
  public:
-  ClusterEnvironment(Clients& clients, RegistryPtr registry)
-      : clients_(clients), admin_(clients.admin()), registry_(std::move(registry)) {}
+  using FindDefinition = std::function<DefinitionPtr(const std::string& topic)>;
+  ClusterEnvironment(Clients& clients, RegistryPtr registry, FindDefinition find_definition = {})
+      : clients_(clients),
+        admin_(clients.admin()),
+        registry_(std::move(registry)),
+        find_definition_(std::move(find_definition)) {}
 
   SqlResult<std::optional<TopicSettings>> describe_topic(const std::string& name) override;
   SqlResult<void> create_topic(const std::string& name, const TopicSettings& settings) override;
   SqlResult<std::optional<TopicExtent>> describe_extent(const std::string& name, std::int64_t age_ms) override;
   RegistryPtr registry() override { return registry_; }
+  DefinitionPtr table_definition(const std::string& topic) override {
+    return find_definition_ ? find_definition_(topic) : nullptr;
+  }
+  std::int64_t now_ms() const override;
   SqlResult<std::optional<Columns>> captured_columns(const Source& source) override;
   SqlResult<void> check_captured_keys(const Source& source) override;
   std::int64_t event_time_delay_ms(const Source& source) override;
@@ -114,6 +122,7 @@ class ClusterEnvironment final : public Environment {
   Clients& clients_;
   kafka::Admin& admin_;
   RegistryPtr registry_;
+  FindDefinition find_definition_;
   std::set<std::string> deleted_;
   std::map<std::string, std::int32_t> created_;
 };

@@ -185,6 +185,12 @@ void CommandLog::apply(const kafka::Received& record, const Command& command, co
     state_.table_writers.erase(outcome.applied->topic_to_delete->topic);
   if (is_new_query && state_.engine.queries().contains(command.query_id))
     note_new_writer(state_.engine.queries().at(command.query_id), json["resultTopicId"].text());
+  // A view that moves to a new topic.
+  if (outcome.applied && command.follows_tables && json.contains("resultTopicId")) {
+    const PersistentQuery& successor = state_.engine.queries().at(command.query_id).latest();
+    state_.table_writers[successor.target->topic] = {application_id(settings_, successor),
+                                                     json["resultTopicId"].text()};
+  }
   if (outcome.applied && command.stage) {
     const PersistentQuery& query = state_.engine.queries().at(command.query_id);
     if (query.target->derived && state_.table_writers.contains(query.target->topic))

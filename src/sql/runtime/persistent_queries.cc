@@ -125,7 +125,8 @@ std::vector<PersistentQueries::Wanted> PersistentQueries::choose_wanted(const Lo
     if (role != streams::CutRole::none) members[application_id(settings_, query)] = role;
   };
   for (const auto& [id, query] : state.engine.queries()) {
-    add(query);
+    if (query.is_frozen) successors.emplace_back(query).paused = true;
+    add(query.is_frozen ? successors.back() : query);
     if (!query.successor) continue;
     PersistentQuery& successor = successors.emplace_back(*query.successor);
     successor.paused = query.paused;

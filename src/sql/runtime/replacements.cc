@@ -53,6 +53,11 @@ std::string Replacements::progress(const std::string& query_id) const {
   return property_or(progress_, query_id, "It is starting.");
 }
 
+std::string Replacements::refusal(const std::string& query_id) const {
+  const MutexLock lock(mutex_);
+  return property_or(refusals_, query_id, "");
+}
+
 bool Replacements::await(const std::string& query_id) const {
   for (const Instant deadline = io::deadline_after(statement_wait);;) {
     const LogStatePtr state = commands_.state();
@@ -97,12 +102,16 @@ kafka::Milliseconds Replacements::step() {
   }
   const MutexLock lock(mutex_);
   progress_ = std::move(texts);
+  refusals_.clear();
+  for (const auto& [id, watch] : watches_)
+    if (!watch.refusal.empty()) refusals_[id] = watch.refusal;
   return delay;
 }
 
 bool Replacements::follow_sources(const PersistentQuery& query, const LogState& state) {
   const bool has_moved_keys = queries_.has_moved_keys(query.latest());
   SqlResult<void> renewed = has_moved_keys ? follow_partitions(query) : follow_columns(query, state.engine);
+  if (renewed) watches_[query.id].refusal.clear();
   if (renewed || renewed.error().kind == ErrorKind::unavailable) return renewed.has_value();
   std::string& text = renewed.error().text;
   if (has_moved_keys)
@@ -128,6 +137,19 @@ SqlResult<void> Replacements::follow_partitions(const PersistentQuery& query) {
 }
 
 SqlResult<void> Replacements::follow_columns(const PersistentQuery& query, const Engine& engine) {
+  using enum TableChange::Kind;
+  if (engine.awaits_table(query)) return {};
+  const TableChange change = engine.find_change(query.latest());
+  if (change.kind == lost) return {};
+  const std::string& name = query.target->name;
+  if (change.kind == converted || engine.described_source(name) != engine.latest_source(name)) {
+    SqlResult<void> renewed = renew(query, RenewalCause::changed_table);
+    if (!renewed)
+      renewed.error().text =
+          fmt::format("Query {} cannot follow the new definition of {}. {}", query.id,
+                      quote_identifier(change.kind == none ? name : change.table), renewed.error().text);
+    return renewed;
+  }
   const std::string lacking = find_inexact_input(query.latest(), engine);
   SqlResult<void> refined = lacking.empty() ? SqlResult<void>() : renew(query, RenewalCause::inexact_state);
   if (!lacking.empty() && refined) return refined;
@@ -147,7 +169,14 @@ SqlResult<void> Replacements::renew(const PersistentQuery& query, RenewalCause c
   const auto prepare = [&](const Engine& engine, Effects effects) -> SqlResult<Submission> {
     HW_TRY(check_unchanged(query, engine));
     HW_ASSIGN(Command command, engine.prepare_renewal(query.id, cause, environment, effects));
-    return Submission{fmt::format("query/{}/renew", query.id), std::move(command)};
+    Submission submission{fmt::format("query/{}/renew", query.id), std::move(command)};
+    if (const SourcePtr& target = submission.command.source;
+        effects == Effects::perform && target && target->topic != query.latest().target->topic) {
+      log_.warn("{} moves to topic '{}', because its new types do not fit the records in topic '{}'", target->name,
+                target->topic, query.target->topic);
+      if (const auto facts = clients_->admin().describe_topic(target->topic)) submission.result_topic_id = facts->id;
+    }
+    return submission;
   };
   HW_TRY(prepare(commands_.state()->engine, Effects::skip));  // a refusal must not fence another server's writer
   HW_TRY(commands_.submit([&](const Engine& engine) { return prepare(engine, Effects::perform); }));

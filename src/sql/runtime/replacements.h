@@ -24,7 +24,9 @@ class Replacements {
   std::string progress(const std::string& query_id) const;
   // Waits some seconds for the end of a query's replacement. Returns whether it has ended.
   bool await(const std::string& query_id) const;
-  // Lets a query read a column that has become wider. Blocks. The error says why it cannot.
+  // Why the query cannot be planned again for its changed sources. Empty if that is not known, or it can.
+  std::string refusal(const std::string& query_id) const;
+  // Lets a query read a column that has another type now. Blocks. The error says why it cannot.
   SqlResult<void> follow_columns(const PersistentQuery& query, const Engine& engine);
 
  private:
@@ -61,6 +63,7 @@ class Replacements {
 
   mutable Mutex mutex_;
   Properties progress_ HW_GUARDED_BY(mutex_);  // by query id
+  Properties refusals_ HW_GUARDED_BY(mutex_);  // the same
   kafka::Task task_;
 };
 

@@ -313,7 +313,7 @@ SqlResult<void> check_memory_for(const Statement& statement, const Engine& engin
 
 SqlResult<Json> run_one(Session& session, const Statement& statement) {
   Backend& backend = session.backend;
-  ClusterEnvironment environment(*session.clients, session.registry);
+  ClusterEnvironment environment(*session.clients, session.registry, session.backend.definitions());
   HW_TRY(check_memory_for(statement, session.engine()));
   Engine copy = session.engine();
   HW_ASSIGN(const Validated first, validate_one(session, statement, copy, environment));
@@ -378,7 +378,7 @@ SqlResult<Json> run_cascade(Session& session, const Statement& statement) {
   HW_ASSIGN(const std::vector<Statement> drops, dependent_drops(session, statement, session.engine()));
   if (drops.empty()) return run_one(session, statement);
   Engine copy = session.engine();
-  ClusterEnvironment environment(*session.clients, session.registry);
+  ClusterEnvironment environment(*session.clients, session.registry, session.backend.definitions());
   HW_TRY(validate_command(session, statement, copy, environment));
   std::string names;
   for (const Statement& drop : drops) {

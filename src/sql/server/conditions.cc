@@ -16,6 +16,7 @@
 #include "sql/formats/change_event_format.h"
 #include "sql/plan/generated_columns.h"
 #include "sql/plan/name_scope.h"
+#include "sql/server/migrated_tables.h"
 
 namespace highwater::sql {
 namespace {
@@ -259,25 +260,36 @@ void AnswerCheck::add_gaps(const Source& table, const PersistentQuery* reader, c
 
 // The columns whose values are not the database's.
 void AnswerCheck::add_lost_columns(const Source& table, const PersistentQuery* reader, Findings& found) const {
-  if (!table.has_envelope || skips_errors(table)) return;
-  for (const Column& column : table.columns) {
-    const std::string_view type = session_.backend.captured_types.new_type_of(table.topic, column);
-    if (type.empty() && !is_interval_length(column.type)) continue;
-    if (!event_columns(table, columns_used(table, reader, 0)).contains(column.name)) continue;
+  if (!table.has_envelope) return;
+  // Another query stops at a dropped column, but the table's own has it until its rebuild has ended.
+  const bool is_direct = reader == nullptr || (reader->target->name == table.name && store_ids_.contains(reader->id));
+  const SourcePtr present = is_direct ? session_.engine().described_source(table.name) : nullptr;
+  const SourcePtr shown = is_direct ? session_.engine().catalog().find_source(table.name) : nullptr;
+  for (const Column& column : (shown ? *shown : table).columns) {
+    const bool is_dropped = present != shown && find_successor(column, present->columns) == nullptr;
+    if (!is_dropped && (!is_interval_length(column.type) || skips_errors(table))) continue;
+    if (!event_columns(shown ? *shown : table, columns_used(table, reader, 0)).contains(column.name)) continue;
     const bool is_named = require(*session_.user, api::AclOperation::read, table.topic).has_value();
     const std::string name =
         is_named ? quote_identifier(table.name) + "." + quote_identifier(column.name) : "an upstream column";
-    std::string text =
-        type.empty()
-            ? fmt::format("The events of {} have the lengths of intervals, without their months and days. {}.", name,
-                          cdc::exact_intervals_remedy)
-            : fmt::format(
-                  "The database has changed {} to {}. Drop the table and its views, and create them again with the "
-                  "new type.",
-                  name, is_named ? type : "another type");
+    if (is_dropped) {
+      found.push_back(
+          {Finding::Kind::partial, fmt::format("The database has dropped {}.", name), Finding::Wait::helps});
+      continue;
+    }
+    std::string text = fmt::format("The events of {} have the lengths of intervals, without their months and days. {}.",
+                                   name, cdc::exact_intervals_remedy);
     if (is_named) text += " To answer with these values instead, run: " + skip_statement(table);
     found.push_back({Finding::Kind::wrong, std::move(text)});
   }
+}
+
+void AnswerCheck::add_table_change(const PersistentQuery& query, Findings& found) const {
+  if (!query.is_frozen) return;
+  if (std::string failure = migration_failure(session_, query); !failure.empty())
+    return found.push_back({Finding::Kind::wrong, std::move(failure)});
+  found.push_back({Finding::Kind::old, subject(query) + " is being rebuilt after a change of its database.",
+                   Finding::Wait::may_help});
 }
 
 void AnswerCheck::add_lost_label(const PersistentQuery& query, Findings& found) const {
@@ -297,8 +309,18 @@ void AnswerCheck::add_trouble(const Source& input, Findings& found) const {
   if (is_captured(input) && !captures.is_loaded())
     return found.push_back({partial, "The state of the connectors is not known yet.", Finding::Wait::helps});
   const std::optional<CaptureTrouble> trouble = connector_trouble(session_.backend, input);
-  if (!trouble) return;
+  const DefinitionPtr definition = input.has_envelope ? captures.definition_of(input.topic) : nullptr;
+  const bool is_dropped = definition && definition->table.is_dropped;
+  const std::optional<Error> failure = definition ? captures.follow_failure(input.topic) : std::nullopt;
+  if (!trouble && !is_dropped && !failure) return;
   const bool is_named = require(*session_.user, api::AclOperation::read, input.topic).has_value();
+  const std::string name = is_named ? quote_identifier(input.name) : "An upstream table";
+  if (is_dropped)
+    return found.push_back(
+        {wrong, name + " is gone: its database has dropped or renamed it, or its connector no longer captures it."});
+  if (failure)
+    return found.push_back({failure->kind == ErrorKind::unavailable ? old : wrong,
+                            fmt::format("{} cannot follow its database. {}", name, is_named ? failure->text : "")});
   found.push_back({old, fmt::format("{} {}.", is_named ? "Connector " + trouble->connector : "An upstream connector",
                                     trouble->predicate(is_named ? quote_identifier(input.name) : "a table"))});
 }
@@ -317,6 +339,7 @@ AnswerCheck::Findings AnswerCheck::find() {
     FaultsPtr faults = backend.answers.faults_of(*query, health, *session_.state);
     for (const AliasedSource& read : query->plan->analysis.sources) add_gaps(*read.source, query, faults.get(), found);
     add_lost_label(*query, found);
+    add_table_change(*query, found);
     states.emplace_back(std::move(health), std::move(faults));
   }
   if (!since_) since_ = io::read_monotonic();
@@ -328,7 +351,13 @@ AnswerCheck::Findings AnswerCheck::find() {
     add_progress(*upstream_.queries[i], health, progress, found);
     if (store_ids_.contains(upstream_.queries[i]->id)) floor_ = std::max(floor_, progress.floor);
     // The rest of the input may correct them.
-    if (progress.coverage != Coverage::partial && !has_unsent_rows) add_faults(*upstream_.queries[i], *faults, found);
+    if (progress.coverage == Coverage::partial || has_unsent_rows) continue;
+    const std::size_t first = found.size();
+    add_faults(*upstream_.queries[i], *faults, found);
+    // So may the new types.
+    for (std::size_t at = first; upstream_.queries[i]->is_frozen && at < found.size(); ++at)
+      found[at] = {Finding::Kind::partial, subject(*upstream_.queries[i]) + " has no answer until it is rebuilt.",
+                   Finding::Wait::helps};
   }
   // What a connector is still sending is not covered by the rounds so far.
   if (has_unsent_rows) since_.reset();
@@ -408,7 +437,8 @@ SqlResult<std::string> AnswerCheck::before_rows(const std::function<bool()>& goe
   const Instant began = io::read_monotonic();
   const Instant short_deadline = io::deadline_after(short_answer_wait);
   const Instant deadline = io::deadline_after(session_.backend.settings.pull_timeout);
-  for (bool has_awaited_fill = false;; follow_state()) {
+  for (bool has_awaited_fill = false;;) {
+    follow_state();
     const Findings found = find();
     const auto has = [&](Finding::Kind kind, Finding::Wait wait) {
       return std::ranges::any_of(found, [&](const Finding& it) { return it.kind == kind && it.wait == wait; });

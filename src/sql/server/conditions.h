@@ -70,6 +70,7 @@ class AnswerCheck {
   ColumnNames columns_used(const Source& source, const PersistentQuery* reader, int depth) const;
   void add_gaps(const Source& table, const PersistentQuery* reader, const Faults* faults, Findings& found) const;
   void add_lost_columns(const Source& table, const PersistentQuery* reader, Findings& found) const;
+  void add_table_change(const PersistentQuery& query, Findings& found) const;
   void add_lost_label(const PersistentQuery& query, Findings& found) const;
   void add_trouble(const Source& input, Findings& found) const;
   bool skips_errors(const Source& source) const;

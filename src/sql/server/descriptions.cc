@@ -349,7 +349,7 @@ SqlResult<Json> explain(Session& session, const Statement& statement) {
   const OpenQueryPtr push = session.backend.open_queries.find(statement.name);
   const bool is_push = push && push->query.plan;
   if (!is_push) HW_TRY(session.rights().check_names(statement));
-  ClusterEnvironment environment(*session.clients, session.registry);
+  ClusterEnvironment environment(*session.clients, session.registry, session.backend.definitions());
   if (is_push) {
     query = push->query;
   } else if (statement.inner && statement.inner->kind == StatementKind::select) {

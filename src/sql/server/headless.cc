@@ -85,7 +85,7 @@ SqlResult<FormerRows> HeadlessMode::empty_table(const FileChange& change, Enviro
 
 SqlResult<bool> HeadlessMode::apply(const LogState& state) {
   HW_TRY(backend_.commands.healthy());
-  ClusterEnvironment environment(*clients_, backend_.settings.registry);
+  ClusterEnvironment environment(*clients_, backend_.settings.registry, backend_.definitions());
   HW_ASSIGN(const FilePlan plan, plan_queries_file(file_, state.engine, backend_.settings, environment));
   std::int64_t sequence = state.sequence;
   for (const FileChange& change : plan.changes) {

@@ -19,6 +19,7 @@
 #include "sql/server/audit.h"
 #include "sql/server/conditions.h"
 #include "sql/server/errors.h"
+#include "sql/server/migrated_tables.h"
 #include "sql/server/print.h"
 #include "sql/server/read_cut.h"
 #include "sql/server/recency.h"
@@ -111,6 +112,7 @@ class QueryRequest {
     HW_TRY(check_named_sources(session_, statement_));
     properties_ = session_.properties();
     open_->is_pull = query.emit == Emit::none;
+    if (open_->is_pull && !is_forwarded()) await_present_columns(session_, query);
     if (session_.system) {
       with_system_ = session_.system->catalog_for(query, session_.engine().catalog());
       if (std::ranges::any_of(with_system_.sources, [](const auto& it) { return it.second->is_system; }))

@@ -10,6 +10,7 @@
 #include "common/io/linux/wait.h"
 #include "sql/runtime/cut_use.h"
 #include "sql/runtime/query_properties.h"
+#include "sql/server/migrated_tables.h"
 #include "sql/server/read_cut.h"
 #include "sql/server/upstream.h"
 #include "sql/syntax/lexer.h"
@@ -171,6 +172,11 @@ class InputWait {
       return require(*session_.user, api::AclOperation::read, topic).has_value();
     };
     const kafka::Result<void> present = backend_.captures.await_present(captured, deadline_);
+    for (const std::string& topic : captured)
+      if (const DefinitionPtr definition = backend_.captures.definition_of(topic);
+          definition && definition->table.is_dropped)
+        return invalid(ErrorCause::bad_value,
+                       "The answer would be wrong. A table that it reads is gone from its database.");
     if (!present && !std::ranges::all_of(captured, is_readable))
       return refusal("An upstream connector does not answer.");
     if (!present) return refusal(present.error().text + (present.error().text.ends_with('.') ? "" : "."));
@@ -248,8 +254,13 @@ class InputWait {
   SqlResult<void> check_patience(const std::string& obstacle) const {
     if (!goes_on_()) return invalid("The query was closed.");
     const bool is_early = (io::read_monotonic() - began_).ms() < short_recency_wait.count();
+    Session present = session_;
+    present.state = backend_.commands.state();
     for (const PersistentQuery* query : queries_) {
       if (backend_.queries.is_outdated(*query)) return refusal(subject(*query) + " was replaced or ended.");
+      if (const auto now = present.engine().queries().find(query->id); now != present.engine().queries().end())
+        if (const std::string failure = migration_failure(present, now->second); !failure.empty())
+          return invalid(ErrorCause::bad_value, "The answer would be wrong. " + failure);
       if (!is_early && is_standing_still(backend_, *query))
         return refusal(subject(*query) +
                        (query->paused ? " is paused." : " has stopped. SHOW QUERIES shows the cause."));

@@ -101,7 +101,6 @@ class SqlService final : public services::Service {
     backend_.cuts.stop();
     backend_.servers.stop();
     if (backend_.settings.registry) backend_.settings.registry->cancel();
-    backend_.captured_types.stop();
     backend_.streamed_results.stop();
     backend_.atomic_writer.stop();
   }

@@ -2,7 +2,6 @@
 #pragma once
 
 #include "sql/runtime/answer_watch.h"
-#include "sql/runtime/capture_type_watch.h"
 #include "sql/runtime/capture_watch.h"
 #include "sql/runtime/command_log.h"
 #include "sql/runtime/persistent_queries.h"
@@ -30,6 +29,11 @@ class SystemCatalog;
 struct Backend {
   Backend(ServerSettings read_settings, ClientsPtr own, services::Context& service);
 
+  // For the environment of a statement that may declare a captured table.
+  ClusterEnvironment::FindDefinition definitions() {
+    return [this](const std::string& topic) { return captures.await_definition(topic); };
+  }
+
   services::Context& context;
   const ServerSettings settings;
   const ClientsPtr own_clients;
@@ -49,10 +53,10 @@ struct Backend {
                         commands,
                         queries,
                         cuts,
+                        {commands, replacements, context.log()},
                         own_clients,
                         CaptureWatch::HasLogins{context.requires_login()},
                         [this](const std::string& topic, Coverage coverage) { answers.refill(topic, coverage); }};
-  CaptureTypeWatch captured_types{settings, commands, queries, own_clients, context.log()};
   Stalls stalls;
   OpenQueries open_queries;
   StateBudget push_state;

@@ -71,7 +71,7 @@ class Validator {
   explicit Validator(Session session)
       : session_(std::move(session)),
         state_(std::make_shared<LogState>(*session_.state)),
-        environment_(*session_.clients, session_.registry) {
+        environment_(*session_.clients, session_.registry, session_.backend.definitions()) {
     session_.state = state_;
   }
 

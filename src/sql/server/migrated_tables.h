@@ -1,0 +1,17 @@
+// What a database's migration means for a read (docs/sql/sql-capture.md).
+#pragma once
+
+#include <string>
+
+#include "sql/server/session.h"
+
+namespace highwater::sql {
+
+// A sentence that says why the query will not go on after a change of its captured tables. Empty if it will.
+std::string migration_failure(const Session& session, const PersistentQuery& query);
+
+// For real_time_recency, before a pull query is planned: waits until the captured tables that it names have their
+// databases' present columns, and updates the session's state. A failure is left to the read, which reports it.
+void await_present_columns(Session& session, const Query& query);
+
+}  // namespace highwater::sql
