@@ -4,7 +4,7 @@
 #   ADMIN  runs once at a start, or for an administrator's command: not optimized
 # The linker keeps the first copy of each template instance, so build_support/link.py orders the objects by level.
 set(HIGHWATER_COLD_LEVEL "-Oz" CACHE STRING "optimization of COLD code; if empty, all code gets the preset's level")
-set(HIGHWATER_UNOPTIMIZED "" CACHE STRING "regular expression of the targets to compile file by file at -O0")
+set(HIGHWATER_UNOPTIMIZED "" CACHE STRING "regular expression of the targets to compile in small units at -O0")
 
 if(CMAKE_BUILD_TYPE STREQUAL Release AND HIGHWATER_COLD_LEVEL)
   list(APPEND CMAKE_CXX_LINKER_LAUNCHER env PYTHONPATH=${CMAKE_SOURCE_DIR} ${Python3_EXECUTABLE} -B -m build_support.link)

@@ -2,6 +2,7 @@
 # headers and templates that they share are compiled once. The preset `dev` goes without, for one edit after the other.
 option(HIGHWATER_UNITY "compile several sources as one" OFF)
 set(highwater_unity_lines_max 8000)
+set(highwater_unoptimized_lines_max 2500)
 set(highwater_built_source "^${CMAKE_BINARY_DIR}/")
 
 if(HIGHWATER_UNITY)
@@ -17,7 +18,7 @@ function(highwater_unity_requests result)
   foreach(target ${ARGN})
     set(size ${highwater_unity_lines_max})
     if(HIGHWATER_UNOPTIMIZED AND target MATCHES "${HIGHWATER_UNOPTIMIZED}")
-      set(size 0)
+      set(size ${highwater_unoptimized_lines_max})
     endif()
     get_target_property(sources ${target} SOURCES)
     get_target_property(folder ${target} SOURCE_DIR)
