@@ -3,6 +3,9 @@
 #include <fmt/core.h>
 
 #include <algorithm>
+#include <functional>
+#include <map>
+#include <ranges>
 #include <utility>
 
 #include "sql/engine/compatibility.h"
@@ -19,6 +22,13 @@ namespace {
 const Column* find_by_id(const Columns& columns, const std::string& id) {
   const auto found = std::ranges::find(columns, id, &Column::id);
   return id.empty() || found == columns.end() ? nullptr : &*found;
+}
+
+// Columns with one rank keep their order.
+void sort_by(Columns& columns, const std::function<std::size_t(const Column&)>& rank_of) {
+  std::multimap<std::size_t, Column> ranked;
+  for (const Column& column : columns) ranked.emplace(rank_of(column), column);
+  std::ranges::move(ranked | std::views::values, columns.begin());
 }
 
 const DatabaseType& database_type_of(const Type& type) {
@@ -50,7 +60,7 @@ SqlResult<Source> described_table(const Source& table, const cdc::TableDefinitio
     const auto is_alike = [&](const serde::Field& it) { return upper_case(it.name) == upper; };
     // Only then does the case tell two columns apart.
     const std::string name = std::ranges::count_if(fields, is_alike) > 1 ? swap_case(field.name) : upper;
-    const std::optional<Type> type = to_type(with_logical_types(field.schema), NameCase::upper);
+    const std::optional<Type> type = to_type(with_logical_types(field.schema), NameCase::upper, Unsigned64::bigint);
     if (!type || is_system_column(name)) {
       described.absent.push_back(name);
       continue;
@@ -100,12 +110,11 @@ class Follower {
     for (const Column& column : table_.star_columns()) follow_column(column);
     for (const Column& now : described_.columns)
       if (find_by_id(result_.columns, now.id) == nullptr && gains(now)) add(now);
-    if (is_in_database_order())
-      std::ranges::stable_sort(result_.columns, {}, [&](const Column& it) { return place_of(it); });
+    if (is_in_database_order()) sort_by(result_.columns, [&](const Column& it) { return place_of(it); });
     result_.shown.emplace();
     for (const Column& column : result_.columns) result_.shown->push_back(spelling_of(column));
     // The rows of a store go by position, so its columns keep their order.
-    std::ranges::stable_sort(result_.columns, {}, [&](const Column& it) { return earlier_place_of(it); });
+    sort_by(result_.columns, [&](const Column& it) { return earlier_place_of(it); });
     if (has_all_columns()) result_.absent = described_.absent;
     result_.described = described_.columns;
     return std::move(result_);
@@ -234,7 +243,7 @@ SqlResult<void> infer_described_columns(Source& table, const StatedDefinition& d
         fmt::format("The events in topic '{}' have no schemas, which the column {} needs. Declare the columns.",
                     table.topic, quote_identifier(unreadable->name)));
   table.columns = table.described = described.columns;
-  std::ranges::stable_partition(table.columns, [](const Column& it) { return it.role == ColumnRole::key; });
+  sort_by(table.columns, [](const Column& it) { return it.role == ColumnRole::key ? 0 : 1; });
   table.shown = std::move(described.shown);
   table.absent = std::move(described.absent);
   table.described_ms = definition.time_ms;

@@ -51,7 +51,8 @@ int written_microseconds(const Value& value, const serde::Schema& written) {
 
 bool is_mysql_envelope(const serde::Schema& envelope) {
   const auto origin = envelope.field_index("source");
-  const std::string_view connector = origin ? envelope.fields()[*origin].schema.name() : "";
+  if (!origin) return false;
+  const std::string_view connector = envelope.fields()[*origin].schema.name();
   return connector.contains(".mysql.") || connector.contains(".mariadb.");
 }
 

@@ -17,18 +17,17 @@ namespace highwater::sql {
 
 namespace {
 
+constexpr std::int64_t sampled_offsets = 16;  // of each partition. Some are tombstones or transaction markers
+constexpr kafka::Milliseconds sample_limit{20'000};
 constexpr kafka::Milliseconds warning_limit{2000};
 
-}  // namespace
-
 SqlResult<void> visit_last_events(Clients& clients, const Source& source, const TopicExtent& extent,
-                                  kafka::Milliseconds limit, const std::function<void(const kafka::Received&)>& visit,
-                                  std::function<bool()> should_stop) {
+                                  kafka::Milliseconds limit, const std::function<void(const kafka::Received&)>& visit) {
   const std::string context = fmt::format("Cannot read the last events of topic '{}'", source.topic);
   HW_ASSIGN(kafka::Consumer consumer, clients.open_consumer({{"auto.offset.reset", "earliest"},
                                                              {"isolation.level", "read_uncommitted"},
                                                              {"fetch.max.wait.ms", "20"}}));
-  kafka::TopicRead read{.time_limit = limit, .should_stop = std::move(should_stop)};
+  kafka::TopicRead read{.time_limit = limit};
   for (std::size_t index = 0; index < extent.ends.size(); ++index)
     read.ranges[{source.topic, static_cast<std::int32_t>(index)}] = {
         std::max(extent.starts[index], extent.ends[index] - sampled_offsets), extent.ends[index], extent.id};
@@ -41,6 +40,8 @@ SqlResult<void> visit_last_events(Clients& clients, const Source& source, const 
   if (!done) return cluster_error(context, done.error());
   return {};
 }
+
+}  // namespace
 
 SqlResult<Columns> sample_captured_columns(Clients& clients, const Source& source, const TopicExtent& extent,
                                            const RegistryPtr& registry) {

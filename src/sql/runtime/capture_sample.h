@@ -1,4 +1,5 @@
-// Finds out from the last events of a captured table which types its columns have in the database.
+// Checks a declaration against the last records of its topic. Their schemas give the types of a captured table that no
+// source describes.
 #pragma once
 
 #include "sql/formats/change_event_format.h"
@@ -6,14 +7,6 @@
 
 namespace highwater::sql {
 
-// Of each partition. Some are tombstones or transaction markers.
-inline constexpr std::int64_t sampled_offsets = 16;
-inline constexpr kafka::Milliseconds sample_limit{20'000};
-
-// Those before the ends of `extent`. Blocks. A read that `should_stop` ends is no error.
-SqlResult<void> visit_last_events(Clients& clients, const Source& source, const TopicExtent& extent,
-                                  kafka::Milliseconds limit, const std::function<void(const kafka::Received&)>& visit,
-                                  std::function<bool()> should_stop = {});
 // The source's own columns if no event can be read. Blocks.
 SqlResult<Columns> sample_captured_columns(Clients& clients, const Source& source, const TopicExtent& extent,
                                            const RegistryPtr& registry);

@@ -4,7 +4,6 @@ import struct
 import unittest
 
 from tests.harness.databases.postgres import PASSWORD, USER
-from tests.harness.faults import damage
 from tests.sql.support.captured_types import FIRST_ID, CapturedTypesTest
 from tests.sql.support.postgres_client import Client
 from tests.sql.support.postgres_port import Wire, needs_psql
@@ -203,22 +202,6 @@ class OtherTypes(ComparedTest):
         for id_ in 1, 2:
             self.database.run(f"DELETE FROM hosts WHERE id = {id_}")
             self.await_equal(reads[:1])
-
-
-@needs_psql
-class UnreadableStart(CapturedTypesTest):
-    def test_labels_are_learned_without_the_first_events(self):
-        self.capture_tickets()
-        self.database.run("INSERT INTO tickets (id, n) SELECT md5(n::text)::uuid, n FROM generate_series(6, 45) n")
-        self.assert_rows("SELECT n FROM tickets WHERE n = 45;", [[45]])
-        self.platform.broker.stop()
-        damage.flip([damage.last_byte(damage.batches(self.platform.node, "desk.public.tickets-0")[0])])
-        self.platform.start_broker()
-        # The first label changes the table, so its first events are sampled again.
-        for count, label in enumerate(("urgent", "overdue"), 1):
-            self.database.run(f"ALTER TYPE priority ADD VALUE '{label}'")
-            self.database.run(f"UPDATE tickets SET rank = '{label}' WHERE n = 5")
-            eventually(label, lambda count=count: self.server.output.count("now has the labels") == count)
 
 
 if __name__ == "__main__":
