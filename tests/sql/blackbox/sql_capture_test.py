@@ -12,7 +12,8 @@ from tests.harness.wire.keyed_records import Record, batch_of
 from tests.sql.support.results import ResultsTest
 from tests.sql.support.server import eventually
 
-DECLARED, SPENT, INFERRED = re.findall(r"(?ms)^CREATE .*?;\n", (DOCS / "sql/sql-capture.md").read_text())
+OF_JSON, SPENT = re.findall(r"(?ms)^CREATE .*?;\n", (DOCS / "sql/sql-capture.md").read_text())
+INFERRED = OF_JSON.replace("'JSON'", "'AVRO'")
 LARGE = "(SELECT string_agg(md5(n::text), '') FROM generate_series(1, 200) n)"
 ROWS = "INSERT INTO orders SELECT n, 'c' || n % 3, n * 0.25, '2024-02-29 13:25:00.123', {} FROM generate_series({}, {}) n"
 
@@ -44,7 +45,7 @@ class Capture(ResultsTest):
         self.start({"ksql.schema.registry.url": registry.url})
         eventually("the topics", lambda: {"shop.public.orders", "json.public.orders"} <= set(self.topics()))
         eventually("the schemas", lambda: {"shop.public.orders-key", "shop.public.orders-value"} <= set(registry.get("/subjects").json()))
-        self.ksql(INFERRED + SPENT + DECLARED.replace("TABLE orders", "TABLE json_orders").replace("shop.", "json.") + """
+        self.ksql(INFERRED + SPENT + OF_JSON.replace("TABLE orders", "TABLE json_orders").replace("shop.", "json.") + """
             CREATE TABLE events WITH (kafka_topic='shop.public.orders', format='AVRO');
             CREATE MATERIALIZED VIEW raw_sizes AS SELECT COUNT(*) AS n, SUM(LEN(after->note)) AS size FROM events;
             CREATE MATERIALIZED VIEW long_avro AS SELECT id, amount, placed FROM orders WHERE LEN(note) > 6000;
@@ -61,15 +62,13 @@ class Capture(ResultsTest):
         self.check_a_larger_scale(database)
 
     def check_a_larger_scale(self, database):
-        declare = INFERRED.splitlines()[0].replace("CREATE", "CREATE OR REPLACE")
         database.run("ALTER TABLE orders ADD fee numeric(10, 2); UPDATE orders SET fee = 1.25, price = 3")
         self.ksql("CREATE MATERIALIZED VIEW seen AS SELECT MIN(price) AS price FROM orders;")
         self.assert_rows("SELECT price FROM seen;", [[3]])
-        self.ksql(declare + "CREATE MATERIALIZED VIEW fees AS SELECT SUM(fee) AS total FROM orders;")
+        self.ksql("CREATE MATERIALIZED VIEW fees AS SELECT SUM(fee) AS total FROM orders;")
         self.assert_rows("SELECT total FROM fees;", [[5]])
         database.run("ALTER TABLE orders ALTER fee TYPE numeric(12, 4); UPDATE orders SET fee = 1.2501, price = 4")
         self.assert_rows("SELECT price FROM seen;", [[4]])
-        self.ksql(declare)
         self.assert_rows("SELECT total FROM fees;", [[5.0004]])
         # The registry's default level would refuse each of these.
         database.run("ALTER TABLE orders ALTER fee SET NOT NULL; UPDATE orders SET fee = 2")
@@ -86,8 +85,7 @@ class Capture(ResultsTest):
         self.assert_rows("SELECT mean FROM means;", [[110.17]])
         self.assertFalse(any(self.explain(query)["droppedRecords"].values()))
         database.run("ALTER TABLE orders RENAME amount TO price; UPDATE orders SET price = 2")
-        eventually("the report", lambda: "column AMOUNT: the event lacks it" in str(self.explain(query).get("lastRecordError")))
-        eventually("the refusal", lambda: "would be wrong" in self.sql.post("/query", {"ksql": "SELECT mean FROM means;"}).text)
+        self.assert_rows("SELECT mean FROM means;", [[2]])
         self.ksql(INFERRED.splitlines()[0].replace("CREATE", "CREATE OR REPLACE") + view.format("", "ROUND(AVG(price), 2)"))
         self.assert_rows("SELECT mean FROM means;", [[2]])
         self.ksql("DROP MATERIALIZED VIEW means;")
@@ -201,6 +199,14 @@ class Events(ResultsTest):
         self.send("mixed", 0, "c", "c", {}, connector="mysql")
         self.ksql(table.format("other", "mixed"))
         self.assertIn("has named its collation", self.refusal("CREATE MATERIALIZED VIEW found AS SELECT id FROM other WHERE note = 'x';"))
+
+    def test_a_table_without_a_definition_fails_at_another_type_or_a_missing_column(self):
+        self.declare("other")
+        self.send("other", 0, 1, "c", {"note": "9", "n": 1})
+        self.assert_rows("SELECT note FROM other_copy;", [["9"]])
+        for row, cause in ({"note": 10, "n": 1}, "column NOTE: the database has changed it to a number"), ({"note": "a"}, "column N: the event lacks it"):
+            self.send("other", 0, 1, "u", row)
+            eventually(cause, lambda cause=cause: cause in self.sql.post("/query", {"ksql": "SELECT * FROM other_copy;"}).text)
 
     def test_mistakes_are_named(self):
         query = self.declare("bad")

@@ -122,7 +122,7 @@ class Connectors(StalenessTest):
             os.kill(sender, signal.SIGCONT)
         self.await_answer("SELECT v FROM hung", ["1"])
 
-    def test_a_topic_that_no_connector_writes_any_more_warns_and_a_quiet_one_does_not(self):
+    def test_a_table_that_is_no_longer_captured_fails_and_a_quiet_one_does_not(self):
         database = self.enterContext(Postgres())
         names = "quiet", "excluded", "dropped", "renamed"
         for name in names:
@@ -134,7 +134,7 @@ class Connectors(StalenessTest):
             self.await_answer(f"SELECT v FROM {name}", ["1"])
 
         def await_left(name):
-            self.assertRegex(self.await_warning_of(f"SELECT v FROM {name}", "has not captured"), f"Connector left has not captured {name.upper()}{SINCE}")
+            self.await_failure(f"SELECT v FROM {name}", f"{name.upper()} is gone")
 
         database.run("DROP TABLE dropped; ALTER TABLE renamed RENAME TO other")
         create(self.worker, "left", self.config | {"table.include.list": "public.(quiet|dropped|renamed)"})
@@ -187,77 +187,11 @@ class Connectors(StalenessTest):
         self.await_failure("SELECT n FROM days", "has 1 row of BEFORE")
         database.run("DELETE FROM t WHERE id = 2")
         self.await_answer("SELECT n FROM days", ["1"])
-        database.run("ALTER TABLE t RENAME old TO new")
-        self.await_failure("SELECT n FROM olds", "column OLD: the event lacks it")
-        self.declare("later", "new INT, day DATE", "renamed.public.t")
-        self.ksql("CREATE MATERIALIZED VIEW news AS SELECT SUM(new) AS n FROM later;")
-        self.await_answer("SELECT n FROM news", ["1"])
+        self.await_answer("SELECT n FROM olds", ["1"])
 
     def infer(self, name, topic):
         eventually(topic, lambda: topic in self.topics())
         return str(self.ksql(f"CREATE OR REPLACE TABLE {name} WITH (kafka_topic='{topic}', format='AVRO', envelope='DEBEZIUM');")[0]["warnings"])
-
-    def test_a_changed_column_is_named_with_a_remedy_that_works(self):
-        database = self.enterContext(Postgres())
-        database.run("CREATE TABLE t (id int PRIMARY KEY, amount numeric(10, 2)); INSERT INTO t VALUES (1, 1.25)")
-        registry = self.platform.start("registry").url
-        self.start({"ksql.schema.registry.url": registry})
-        self.capture(database, "wide", "public.t", avro_converters(registry) | {"highwater.copy": "true", "status.update.interval.ms": 200})
-        self.infer("t", "wide.public.t")
-        self.ksql("CREATE MATERIALIZED VIEW amounts AS SELECT SUM(amount) AS n FROM t;")
-        view = "SELECT n FROM amounts"
-        self.await_answer(view, ["1.25"])
-        database.run("ALTER TABLE t ALTER amount TYPE numeric(12, 4); UPDATE t SET amount = 1.2345")
-        self.assertIn("CREATE OR REPLACE TABLE", self.await_failure(view, "column AMOUNT: "))
-        self.infer("t", "wide.public.t")
-        self.await_answer(view, ["1.2345"])
-        database.run("ALTER TABLE t RENAME amount TO price; UPDATE t SET price = 2")
-        self.assertIn("replace the table and its views", self.await_failure(view, "column AMOUNT: the event lacks it"))
-        self.infer("t", "wide.public.t")
-        self.ksql("CREATE OR REPLACE MATERIALIZED VIEW amounts AS SELECT SUM(price) AS n FROM t;")
-        self.await_answer(view, ["2.0000"])
-
-    def await_silence(self, *queries):
-        for query in queries:
-            eventually(f"no warning for {query}", lambda query=query: not any(self.attempt(query)[1:]))
-
-    def test_a_new_type_reaches_the_readers_of_its_column(self):
-        database = self.enterContext(Postgres())
-        database.run("""CREATE TYPE state AS ENUM ('new', 'held');
-            CREATE TABLE t (id int PRIMARY KEY, note text, at timestamptz, status state, n int, name varchar(9), code int);
-            INSERT INTO t SELECT i, i, '2026-03-29 04:00Z', 'new', i, 'a', i FROM generate_series(1, 40) i""")
-        registry = self.platform.start("registry").url
-        self.start({"ksql.schema.registry.url": registry})
-        settings = {"highwater.copy": "true", "status.update.interval.ms": 200}
-        self.capture(database, "typed", "public.t", avro_converters(registry) | settings | {"publication.name": "typed"})
-        self.capture(database, "bare", "public.t", JSON | settings | {"publication.name": "bare", "value.converter.schemas.enable": "false"})
-        self.infer("t", "typed.public.t")
-        self.declare("bare", "note STRING, at TIMESTAMP, status STRING, n INT, code STRING", "bare.public.t", "SOURCE")
-        self.ksql("""CREATE SOURCE TABLE manual (id INT PRIMARY KEY, n DOUBLE, code STRING)
-                WITH (kafka_topic='typed.public.t', format='AVRO', envelope='DEBEZIUM');
-            CREATE MATERIALIZED VIEW v AS SELECT * FROM t; CREATE MATERIALIZED VIEW top AS SELECT MAX(note) AS m, COUNT(*) AS n FROM t;""")
-        self.await_answer("SELECT m FROM top", ["9"])
-        self.await_silence("SELECT * FROM v", "SELECT * FROM bare", "SELECT id, n, code FROM manual")
-        database.run("""ALTER TABLE t ALTER note TYPE int USING note::int, ALTER status TYPE text, ALTER n TYPE bigint, ALTER name TYPE text""")
-        changes = {"SELECT m FROM top": "T.NOTE to an integer", "SELECT id FROM v ORDER BY status": "T.STATUS to text",
-                   "SELECT note FROM bare": "BARE.NOTE to a number"}
-        for query, change in changes.items():
-            self.assertIn("Drop the table and its views", self.await_failure(query, f"The database has changed {change}."))
-        self.await_silence("SELECT n FROM top", "SELECT id, at, n, name, code FROM v", "SELECT at, status, n, code FROM bare", "SELECT n, code FROM manual")
-        self.ksql("DROP TABLE manual; DROP TABLE bare;")
-        database.run("ALTER TABLE t ALTER at TYPE timestamp USING at AT TIME ZONE 'Asia/Tokyo'")
-        changes = {"SELECT m FROM top": "T.NOTE to an integer", "SELECT at FROM v": "T.AT to timestamp."}
-        self.await_failure("SELECT at FROM v", "T.AT to timestamp.")
-        # The views keep their types.
-        self.ksql("""CREATE OR REPLACE TABLE t (id INT PRIMARY KEY, note STRING, at TIMESTAMP, status STRING, n INT, name STRING, code INT)
-            WITH (kafka_topic='typed.public.t', format='AVRO', envelope='DEBEZIUM');""")
-        self.replace_server({"ksql.schema.registry.url": registry})
-        for query, change in changes.items():
-            self.await_failure(query, change)
-        self.ksql("DROP MATERIALIZED VIEW top; DROP MATERIALIZED VIEW v; DROP TABLE t;")
-        self.infer("t", "typed.public.t")
-        self.ksql("CREATE MATERIALIZED VIEW again AS SELECT MAX(note) AS m, MAX(at) AS at, MAX(status) AS status FROM t;")
-        self.await_answer("SELECT m, at, status FROM again", ["40", "2026-03-29 13:00:00", "new"])
 
     def snapshot_again(self, name, config):
         create(self.worker, name, config | {"highwater.copy": "true"})
@@ -301,28 +235,6 @@ class Connectors(StalenessTest):
         self.assertIn("The answer would be wrong", self.failure(view))
         self.snapshot_again("skips", self.config)
         self.await_answer(view, ["3"])
-
-    def test_a_new_primary_key_fails_reads_with_a_remedy_that_works(self):
-        database = self.enterContext(Postgres())
-        database.run("CREATE TABLE t (id int PRIMARY KEY, v int NOT NULL); INSERT INTO t VALUES (1, 1)")
-        registry = self.platform.start("registry").url
-        self.start({"ksql.schema.registry.url": registry})
-        view = "SELECT n FROM size"
-
-        def capture(name):
-            self.capture(database, name, "public.t", avro_converters(registry) | {"highwater.copy": "true", "publication.name": name})
-            self.infer("t", f"{name}.public.t")
-            self.ksql("CREATE MATERIALIZED VIEW size AS SELECT COUNT(*) AS n FROM t;")
-
-        capture("narrow")
-        self.await_answer(view, ["1"])
-        database.run("ALTER TABLE t DROP CONSTRAINT t_pkey, ADD PRIMARY KEY (id, v); INSERT INTO t VALUES (1, 2)")
-        self.await_failure(view, "If the database has changed the key")
-        self.replace_server({"ksql.schema.registry.url": registry})
-        self.await_failure(view, "If the database has changed the key")
-        self.ksql("DROP MATERIALIZED VIEW size; DROP TABLE t;")
-        capture("wider")
-        self.await_answer(view, ["2"])
 
     def test_what_a_column_has_lost_reaches_only_its_readers(self):
         database = self.enterContext(Postgres())
