@@ -33,7 +33,7 @@ highwater_module(connect/runtime/cluster COLD
     connect/runtime/tasks serde/cdc
   DEFINITIONS HIGHWATER_VERSION="${PROJECT_VERSION}")
 highwater_module(connect/connectors/capture
-  DEPS client/library common/foundation/crypto common/foundation/json common/foundation/regex common/http connect/api serde/cdc
+  DEPS client/library common/foundation/crypto common/foundation/json common/foundation/regex common/http connect/api serde/cdc serde/plain
   TEST_DEPS connect/connectors/table_copy
   COLD_FILES options signal_topic signals stored_filters validation)
 highwater_module(connect/connectors/origins DEPS common/foundation/crypto common/http connect/api serde/cdc)
@@ -73,17 +73,17 @@ highwater_module(connect/connectors/jdbc/source PARSER CONNECTORS jdbc_source
 highwater_module(connect/connectors/mysql/binlog PARSER
   DEPS common/foundation/crypto common/foundation/json connect/api
   LIBRARIES PkgConfig::ISAL PkgConfig::ZLIB PkgConfig::ZSTD)
-highwater_module(connect/connectors/mysql/schema COLD PARSER DEPS common/foundation/json serde/data)
+highwater_module(connect/connectors/mysql/schema COLD PARSER DEPS common/foundation/json serde/cdc serde/data)
 highwater_module(connect/connectors/mysql/types PARSER
   DEPS connect/api connect/connectors/capture connect/connectors/mysql/binlog connect/connectors/mysql/schema serde/datetime)
 highwater_module(connect/connectors/mysql/source PARSER CONNECTORS mysql_source
   DEPS client/internal common/foundation/crypto common/foundation/json common/http connect/api connect/connectors/capture connect/connectors/mysql/binlog
-    connect/connectors/mysql/catalog connect/connectors/mysql/client connect/connectors/mysql/schema connect/connectors/mysql/types
+    connect/connectors/mysql/catalog connect/connectors/mysql/client connect/connectors/mysql/schema connect/connectors/mysql/types serde/cdc
   COLD_FILES added_tables chunk_query connector definition.* history.* obstacles old_offsets options schema_changes server)
 highwater_module(connect/connectors/postgres/source PARSER CONNECTORS postgres_source
   DEPS common/foundation/crypto common/foundation/json common/http common/io/linux connect/api connect/connectors/capture
     connect/connectors/postgres/catalog connect/connectors/postgres/client serde/cdc serde/datetime
-  COLD_FILES catalog connector handover history obstacles options publication table_watch)
+  COLD_FILES catalog catalog_poll column_history connector descriptions handover history obstacles options publication table_watch)
 highwater_module(connect/verify/comparison DEPS common/foundation/crypto common/foundation/json common/http connect/api serde/datetime)
 highwater_module(connect/verify/repair COLD DEPS connect/verify/comparison)
 highwater_module(connect/verify COLD

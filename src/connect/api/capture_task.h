@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <optional>
 #include <set>
@@ -26,6 +27,15 @@ inline constexpr char any_table[] = "*";
 // Another pointer whenever the names change.
 using TableNames = std::shared_ptr<const std::set<std::string>>;
 
+// What the events of a table look like.
+struct TableShape {
+  std::string schema_name, table_name;
+  Record sample;  // a truncate event that has a key of nulls, if the table has a key; it is never sent
+};
+// By the tables' names. Null for a table that may have changed, until the source knows which rows it must send for
+// that. Another pointer whenever any differs.
+using TableShapes = std::shared_ptr<const std::map<std::string, std::shared_ptr<const TableShape>>>;
+
 // How far the polled events are from the database's rows.
 struct CaptureProgress {
   bool is_in_snapshot = false;
@@ -37,6 +47,7 @@ struct CaptureProgress {
   std::optional<std::string> boundary = {};
   std::int64_t answered = 0;                               // they have all commits from before this request
   cdc::ReplicaState replica = cdc::ReplicaState::current;  // if that delays current_ms
+  TableShapes shapes = {};  // no older than the events at the boundary; null if they are unknown
 };
 
 class CaptureTask : public SourceTask {
@@ -49,6 +60,8 @@ class CaptureTask : public SourceTask {
   virtual bool states_boundaries() const = 0;
   // A reader waits for the database's present state. The numbers rise.
   virtual void on_request(std::int64_t number) = 0;
+  // Somebody reads the definitions of the tables, so it should look for changes that have no events.
+  virtual void on_reader() {}
 
   // These must not ask the database. While that is quiet, the task gets an answer from it every few seconds.
   virtual CaptureProgress progress() const = 0;

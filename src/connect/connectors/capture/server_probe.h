@@ -60,6 +60,7 @@ class ServerProbe {
     if (!replica_.is_replica && monotonic_ms() >= keep_until_ms_) connection_.reset();
   }
 
+  std::int64_t answered() const { return answered_; }
   void add_to(CaptureProgress& progress) const {
     progress.answered = answered_;
     if (!replica_.is_replica || progress.current_ms <= replicated_ms_) return;

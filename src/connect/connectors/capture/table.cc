@@ -12,6 +12,7 @@
 #include "connect/connectors/capture/gaps.h"
 #include "serde/cdc/column_types.h"
 #include "serde/cdc/headers.h"
+#include "serde/plain/envelope_schema.h"
 
 namespace highwater::connect::capture {
 namespace {
@@ -54,10 +55,35 @@ std::string collation_entry(std::string_view name) {
   return entry;
 }
 
+// Of the columns that the events have or that `stated` names.
+void add_id_entries(std::vector<cdc::ColumnType>& stated, const std::set<std::string>& fields, const cdc::OtherIds& ids,
+                    std::string_view mode) {
+  for (const auto& [name, id] : ids) {
+    const std::string field = adjusted_name(name, mode, false);
+    const std::string_view first_name = cdc::first_name_of(id);
+    const std::string adjusted = adjusted_name(first_name, mode, false) + id.substr(first_name.size());
+    if (adjusted != field && (fields.contains(field) || std::ranges::count(stated, field, &cdc::ColumnType::field) > 0))
+      stated.push_back(cdc::column_id_entry(field, adjusted));
+  }
+}
+
 }  // namespace
 
 std::string schema_name(std::string_view name, const Options& options) {
   return adjusted_name(name, options.schema_name_mode, true);
+}
+
+std::string form_of(const Schema& field) {
+  if (field.type() == Type::array) return "array " + form_of(field.element());
+  // An enum and JSON are text, but a time with a zone is not.
+  if (field.type() == Type::string && !field.name().starts_with("io.debezium.time.")) return "text";
+  const bool is_integer = serde::is_integer(field.type());
+  return fmt::format("{} {} {}", serde::type_name(is_integer ? Type::int64 : field.type()), field.name(),
+                     field.scale());
+}
+
+std::string form_of_key(const Schema& key) {
+  return key ? serde::to_envelope_schema(key.with_name(""), {.decimals_as_base64 = true}).dump() : "";
 }
 
 std::string describe_shared_key(const std::string& table) {
@@ -74,7 +100,8 @@ Table::Table(std::string name, Schema source_schema, const Options& options)
       source_schema_(std::move(source_schema)) {}
 
 Result<Table> Table::create(std::string name, std::span<const ColumnInfo> columns, Schema source_schema,
-                            const Options& options, const Logger& log, std::string_view database_collation) {
+                            const Options& options, const Logger& log, std::string_view database_collation,
+                            const cdc::OtherIds& ids) {
   Table made(std::move(name), std::move(source_schema), options);
   std::map<int, Column> keys;
   std::set<std::string> field_names;
@@ -123,6 +150,7 @@ Result<Table> Table::create(std::string name, std::span<const ColumnInfo> column
   }
   for (auto& [position, column] : keys) made.key_columns_.push_back(std::move(column));
   if (!database_collation.empty()) stated.push_back({"", collation_entry(database_collation)});
+  add_id_entries(stated, field_names, ids, options.field_name_mode);
   if (!stated.empty()) made.stated_types_ = {Type::string, Value::string(cdc::column_types_text(stated))};
   made.make_schemas();
   return made;
@@ -236,6 +264,11 @@ void Table::keep_schemas_only(Record& truncate) const {
   const std::string types(stated_types_.value.is_null() ? "types:" : stated_types_.value.as_string());
   truncate.value.schema = envelope_schema_.with_parameter(std::string(cdc::column_types_header), types);
   truncate.headers = {{std::string(schemas_only_header), {Type::string, Value::string("")}}};
+}
+
+std::shared_ptr<const TableShape> Table::shape(std::string schema, std::string table, Record truncate) const {
+  if (!key_columns_.empty()) truncate.key = {key_schema_, Value::container(Type::structure, key_columns_.size())};
+  return std::make_shared<const TableShape>(TableShape{std::move(schema), std::move(table), std::move(truncate)});
 }
 
 TaskResult<> reject_row(const std::string& table, const std::string& reason, Gaps& gaps, SourceContext& context) {

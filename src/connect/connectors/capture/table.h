@@ -13,8 +13,10 @@
 #include <vector>
 
 #include "common/foundation/base/try.h"
+#include "connect/api/capture_task.h"
 #include "connect/connectors/capture/envelope.h"
 #include "connect/connectors/capture/options.h"
+#include "serde/cdc/column_ids.h"
 
 namespace highwater::connect::capture {
 
@@ -64,7 +66,8 @@ class Table {
   // Options::key_cells() and Options::describes() for the rest. A key with a hidden column is an error. The options
   // must outlive the table.
   static Result<Table> create(std::string name, std::span<const ColumnInfo> columns, Schema source_schema,
-                              const Options& options, const Logger& log, std::string_view database_collation = {});
+                              const Options& options, const Logger& log, std::string_view database_collation = {},
+                              const cdc::OtherIds& ids = {});
 
   const std::string& full_name() const { return name_; }
   const std::string& topic() const { return topic_; }
@@ -108,6 +111,8 @@ class Table {
   // Turns the table's truncate event into a record that is never sent: the worker only registers its schemas and
   // creates its topic. So a declared copy's table can be read by SQL before it has a row.
   void keep_schemas_only(Record& truncate) const;
+  // `truncate` is a truncate event of the table.
+  std::shared_ptr<const TableShape> shape(std::string schema, std::string table, Record truncate) const;
 
  private:
   Table(std::string name, Schema source_schema, const Options& options);
@@ -150,6 +155,12 @@ class Table {
 
 // For a key of message.key.columns that no unique index covers. With the remedy.
 std::string describe_shared_key(const std::string& table);
+
+// Is the same for two fields if a value in one means the same in the other. Widths of integers, lengths, defaults and
+// labels do not count. Offsets have hashes of it.
+std::string form_of(const Schema& field);
+// Is the same for two keys if equal values have equal bytes, by which partitions and compaction go.
+std::string form_of_key(const Schema& key);
 
 // Applies schema.name.adjustment.mode.
 std::string schema_name(std::string_view name, const Options& options);

@@ -4,13 +4,16 @@
 
 #include <algorithm>
 
+#include "serde/cdc/table_definition.h"
+
 namespace highwater::connect {
 namespace {
 
 using cdc::CaptureState;
 
 constexpr Milliseconds report_check{500};
-constexpr std::int64_t behind_limit_ms = 8000;  // a quiet database answers every two seconds
+constexpr std::size_t max_stored_tables = 100'000;  // of each status topic
+constexpr std::int64_t behind_limit_ms = 8000;      // a quiet database answers every two seconds
 constexpr std::int64_t outputs_interval_ms = 30'000;
 constexpr std::int64_t longest_restart_ms = 3000;  // of a connector that stays on this worker
 constexpr std::int64_t missing_topic_check_ms = 1500;
@@ -102,35 +105,74 @@ Milliseconds CaptureReporter::step() {
 }
 
 Milliseconds CaptureReporter::publish(Reported& reported) {
-  const auto send_statement = [&](const std::string& topic, const std::string& value, const kafka::OnDelivery& done) {
+  add_earlier_tables(reported);
+  const auto send_statement = [&](const std::string& topic, const std::string& key, const std::string& value,
+                                  const kafka::OnDelivery& done) {
     if (has_changes_) return false;  // a new gap comes first
-    const std::string key = std::string(cdc::statement_key_prefix) + id_of(reported.status.connector);
     if (const auto sent = send({.topic = topic, .key = key, .value = value, .partition = 0}, done); !sent)
       done(std::unexpected(sent.error()));
     return true;
   };
-  return reported.statements.publish(send_statement, task_.waker());
+  return reported.statements.publish({reported.status.connector, id_of(reported.status.connector)}, send_statement,
+                                     task_.waker());
+}
+
+void CaptureReporter::add_earlier_tables(Reported& reported) {
+  for (const auto& [topic, destination] : destinations_) {
+    if (!destination.requests || destination.read_offset < destination.first_new_offset ||
+        !reported.statements.lacks_earlier_tables(topic))
+      continue;
+    TableDefinitions::ByTopic tables;
+    for (const auto& [of_table, stored] : destination.tables)
+      if (stored.connector == reported.status.connector && !destination.foreign_topics.contains(of_table))
+        tables.emplace(of_table, stored.table);
+    reported.statements.add_earlier_tables(topic, tables);
+  }
+}
+
+void CaptureReporter::open_requests(const std::string& topic, Destination& destination) {
+  kafka::Config settings = environment_.worker.consumer;
+  settings.erase("group.id");
+  settings["client.id"] = "connect-capture-status";
+  settings["enable.auto.commit"] = settings["allow.auto.create.topics"] = "false";
+  settings["auto.offset.reset"] = "earliest";
+  settings["isolation.level"] = "read_uncommitted";
+  settings["fetch.min.bytes"] = "1";
+  destination.read_due_ms = monotonic_ms() + known_topic_check_ms;
+  if (!admin_) return;
+  const auto ends = admin_->list_offsets({{topic, 0}}, kafka::latest);
+  auto opened = kafka::Consumer::open(settings, environment_.runtime);
+  if (ends.empty() || !ends.begin()->second) destination.read_due_ms = monotonic_ms() + report_check.count();
+  if (ends.empty() || !ends.begin()->second || !opened || !opened->assign({{topic, 0}})) return;
+  opened->on_ready(task_.waker());
+  destination.requests.emplace(std::move(*opened));
+  destination.read_due_ms = destination.read_offset = 0;
+  destination.first_new_offset = *ends.begin()->second;
+  destination.tables.clear();
+  destination.foreign_topics.clear();
+}
+
+void CaptureReporter::note_writer(Destination& destination, const kafka::Received& record) const {
+  std::string topic(record.key.value_or("").substr(cdc::writer_key_prefix.size()));
+  destination.foreign_topics.erase(topic);
+  if (record.value && !record.value->starts_with(id_of("")) && destination.foreign_topics.size() < max_stored_tables)
+    destination.foreign_topics.insert(std::move(topic));
+}
+
+void CaptureReporter::note_table(Destination& destination, const kafka::Received& record) {
+  std::string topic(record.key.value_or("").substr(cdc::table_key_prefix.size()));
+  destination.tables.erase(topic);
+  const auto table = cdc::TableDefinition::parse(record.value.value_or(""));
+  if (!table || table->is_dropped || destination.tables.size() >= max_stored_tables) return;
+  destination.tables[std::move(topic)] = {
+      table->connector, std::make_shared<const DefinedTable>(DefinedTable{table->schema_name, table->table_name})};
 }
 
 // A reader repeats a request that this misses.
 void CaptureReporter::read_requests(const std::string& topic, Destination& destination) {
   if (!destination.exists || monotonic_ms() < destination.read_due_ms) return;
-  if (!destination.requests) {
-    kafka::Config settings = environment_.worker.consumer;
-    settings.erase("group.id");
-    settings["client.id"] = "connect-capture-status";
-    settings["enable.auto.commit"] = settings["allow.auto.create.topics"] = "false";
-    settings["auto.offset.reset"] = "latest";
-    settings["isolation.level"] = "read_uncommitted";
-    settings["fetch.min.bytes"] = "1";
-    auto opened = kafka::Consumer::open(settings, environment_.runtime);
-    if (!opened || !opened->assign({{topic, 0}})) {
-      destination.read_due_ms = monotonic_ms() + known_topic_check_ms;
-      return;
-    }
-    opened->on_ready(task_.waker());
-    destination.requests.emplace(std::move(*opened));
-  }
+  if (!destination.requests) open_requests(topic, destination);
+  if (!destination.requests) return;
   const auto records = destination.requests->poll(Milliseconds(0));
   if (!records) {
     if (records.error().is_transient()) return;
@@ -144,7 +186,10 @@ void CaptureReporter::read_requests(const std::string& topic, Destination& desti
   const std::string prefix = std::string(cdc::request_key_prefix) + id_of("");
   for (const kafka::Received& record : *records) {
     const std::string_view key = record.key.value_or("");
-    if (!key.starts_with(prefix)) continue;
+    destination.read_offset = record.offset + 1;
+    if (key.starts_with(cdc::table_key_prefix)) note_table(destination, record);
+    if (key.starts_with(cdc::writer_key_prefix)) note_writer(destination, record);
+    if (!key.starts_with(prefix) || record.offset < destination.first_new_offset) continue;
     if (const auto asked = reported_.find(std::string(key.substr(prefix.size()))); asked != reported_.end())
       asked->second.statements.on_request(topic, record.offset);
   }
@@ -246,7 +291,9 @@ std::string CaptureReporter::id_of(const std::string& connector) const {
 std::set<std::string> CaptureReporter::find_destinations(const cdc::CaptureOutputs& outputs) {
   std::set<std::string> topics{std::string(cdc::capture_status_topic)};
   if (!outputs.prefix.empty()) topics.insert(cdc::scoped_status_topic(outputs.prefix));
-  for (const std::string& topic : outputs.topics)
+  std::set<std::string> written = outputs.captured.value_or(std::set<std::string>());
+  written.insert(outputs.topics.begin(), outputs.topics.end());
+  for (const std::string& topic : written)
     if (topic.contains('.') && !topic.starts_with("__")) topics.insert(cdc::scoped_status_topic(topic));
   std::erase_if(topics, [this](const std::string& topic) { return !exists(topic); });
   return topics;

@@ -43,12 +43,20 @@ class CaptureReporter {
     std::int64_t status_due_ms = 0;
     std::int64_t outputs_due_ms = 0;
   };
+  struct StoredTable {
+    std::string connector;
+    std::shared_ptr<const DefinedTable> table;  // without its text
+  };
   struct Destination {
     bool exists = false;
     std::string id;
     std::int64_t check_due_ms = 0;
     std::optional<kafka::Consumer> requests;
     std::int64_t read_due_ms = 0;  // after a failure of that consumer
+    // It begins with the records that the topic has already, for the tables of earlier tasks.
+    std::int64_t read_offset = 0, first_new_offset = 0;
+    std::map<std::string, StoredTable> tables;  // by topic
+    std::set<std::string> foreign_topics;       // of other clusters, whose connectors may have the same names
   };
 
   Milliseconds step();
@@ -57,6 +65,10 @@ class CaptureReporter {
   void add_ends(cdc::Gap& gap);
   void report(const CaptureJob& job);
   Milliseconds publish(Reported& reported);
+  void add_earlier_tables(Reported& reported);
+  void open_requests(const std::string& topic, Destination& destination);
+  void note_writer(Destination& destination, const kafka::Received& record) const;
+  static void note_table(Destination& destination, const kafka::Received& record);
   void read_requests(const std::string& topic, Destination& destination);
   void claim_topics(Reported& reported);
   std::set<std::string> find_destinations(const cdc::CaptureOutputs& outputs);

@@ -35,6 +35,15 @@ void StatementPublisher::on_request(const std::string& topic, std::int64_t offse
   requests.push_back({tracker_->request(), offset});
 }
 
+bool StatementPublisher::lacks_earlier_tables(const std::string& topic) const {
+  const auto found = destinations_.find(topic);
+  return found != destinations_.end() && !found->second.definitions.has_earlier();
+}
+
+void StatementPublisher::add_earlier_tables(const std::string& topic, const TableDefinitions::ByTopic& tables) {
+  destinations_.at(topic).definitions.add_earlier(tables);
+}
+
 bool StatementPublisher::owes(std::int64_t span) const {
   return tracker_ && !is_too_large_ &&
          std::ranges::any_of(destinations_, [&](const auto& entry) { return entry.second.sent.span < span; });
@@ -48,31 +57,43 @@ std::int64_t StatementPublisher::due_ms(const Destination& destination, CaptureE
   return destination.sent_ms + quiet_statement_interval_ms;
 }
 
-Milliseconds StatementPublisher::publish(const Send& send, const std::function<void()>& wake) {
+Milliseconds StatementPublisher::publish(const DefinitionPublisher::Writer& writer, const Send& send,
+                                         const std::function<void()>& wake) {
   Milliseconds delay = kafka::Task::until_woken;
   if (!tracker_) return delay;
   for (auto& [topic, destination] : destinations_) {
+    tracker_->on_reader();
+    const auto send_here = [&](const std::string& key, const std::string& value, kafka::OnDelivery done) {
+      return send(topic, key, value, std::move(done));
+    };
+    const SharedDefinitions definitions = tracker_->definitions();
+    if (!destination.definitions.publish(definitions, topic, writer, send_here, wake)) continue;
     const std::int64_t due = due_ms(destination, tracker_->version());
     if (due == INT64_MAX) continue;
     if (const std::int64_t now = monotonic_ms(); due > now) {
       delay = std::min(delay, Milliseconds(due - now));
-    } else if (auto stated = tracker_->stated()) {
-      send_to(topic, destination, std::move(*stated), send, wake);
+    } else if (auto stated = tracker_->stated(); stated && stated->boundary.definitions != definitions) {
+      delay = kafka::Task::at_once;
+    } else if (stated) {
+      send_to(topic, destination, std::move(*stated), writer, send_here, wake);
     }
   }
   return delay;
 }
 
 void StatementPublisher::send_to(const std::string& topic, Destination& destination, CaptureEnds::Stated stated,
-                                 const Send& send, const std::function<void()>& wake) {
+                                 const DefinitionPublisher::Writer& writer, const DefinitionPublisher::Send& send,
+                                 const std::function<void()>& wake) {
   const std::int64_t now = monotonic_ms();
   cdc::CaptureStatement& statement = stated.statement;
   statement.keep_scope_of(topic);
   statement.position = std::move(stated.boundary.position);
   if (stated.boundary.current_ms) statement.age_ms = now - *stated.boundary.current_ms;
   std::deque<Request>& requests = destination.requests;
-  const auto open =
-      std::ranges::find_if(requests, [&](const Request& it) { return it.number > stated.boundary.answered; });
+  // No gap tells a reader to wait for a table that is in doubt.
+  const bool has_doubts = stated.boundary.definitions && !stated.boundary.definitions->in_doubt.empty();
+  const auto open = std::ranges::find_if(
+      requests, [&](const Request& it) { return has_doubts || it.number > stated.boundary.answered; });
   if (open != requests.begin()) statement.answered = std::prev(open)->offset;
   const std::string text = statement.to_text();
   is_too_large_ = is_too_large_ || text.size() > cdc::max_statement_bytes;
@@ -81,7 +102,7 @@ void StatementPublisher::send_to(const std::string& topic, Destination& destinat
     *delivery = result ? Delivery::done : Delivery::failed;
     wake();
   };
-  if (!is_too_large_ && !send(topic, text, done)) return;
+  if (!is_too_large_ && !send(std::string(cdc::statement_key_prefix) + writer.id, text, done)) return;
   requests.erase(requests.begin(), open);
   destination.delivery = delivery;
   destination.sent = stated.version;

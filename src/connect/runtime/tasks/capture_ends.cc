@@ -102,6 +102,10 @@ void CaptureEnds::on_boundary(Boundary boundary) {
   spans_.try_emplace(closed->first + 1);
 }
 
+void CaptureEnds::on_snapshot(SharedDefinitions definitions) {
+  if (version_.span == 0) boundary_.definitions = std::move(definitions);
+}
+
 void CaptureEnds::on_committed() {
   committed_ = open_span() - 1;
   advance();
@@ -111,8 +115,8 @@ void CaptureEnds::advance() {
   while (refused_ == skipped_ && spans_.begin()->first <= committed_ && spans_.begin()->second.unanswered == 0) {
     auto entry = spans_.extract(spans_.begin());
     Span& span = entry.mapped();
-    bool is_news =
-        version_.span == 0 || span.boundary.answered != boundary_.answered || span.boundary.held != boundary_.held;
+    bool is_news = version_.span == 0 || span.boundary.answered != boundary_.answered ||
+                   span.boundary.held != boundary_.held || span.boundary.definitions != boundary_.definitions;
     for (const auto& [place, end] : span.written) {
       Topic& topic = topics_[place.first];
       is_news |= raise_end(topic.ends, static_cast<std::size_t>(place.second), end) && topic.is_captured;
@@ -177,7 +181,8 @@ std::optional<CaptureEnds::Stated> CaptureEnds::stated() const {
   Stated result{version_, boundary_, {}};
   for (const Topic& topic : topics_) {
     if (!topic.is_captured || topic.is_hidden) continue;
-    if (is_among(boundary_.held, topic.name)) {
+    if (is_among(boundary_.held, topic.name) ||
+        (boundary_.definitions && cdc::has_topic(boundary_.definitions->in_doubt, topic.name))) {
       result.statement.held.insert(topic.name);
     } else {
       result.statement.topics.emplace(topic.name, topic.ends);

@@ -16,6 +16,7 @@
 #include <utility>
 #include <vector>
 
+#include "connect/runtime/tasks/table_definitions.h"
 #include "serde/cdc/capture_status.h"
 
 namespace highwater::connect {
@@ -30,6 +31,7 @@ class CaptureEnds {
     std::optional<std::int64_t> current_ms = {};  // see CaptureProgress
     std::int64_t answered = 0;                    // the same
     Patterns held = {};                           // their rows are being sent again
+    SharedDefinitions definitions = {};
   };
   // With a pointer, it fits into a std::function without an allocation.
   struct Ticket {
@@ -65,6 +67,8 @@ class CaptureEnds {
 
   // The records so far are those of whole transactions.
   void on_boundary(Boundary boundary);
+  // A snapshot has begun. Its definitions count until a boundary is stated.
+  void on_snapshot(SharedDefinitions definitions);
   // No Kafka transaction is open.
   void on_committed();
   // The next boundary closes it.
@@ -81,6 +85,7 @@ class CaptureEnds {
   // Zeros while the ends of a topic are unknown.
   Version version() const { return unknown_.empty() ? version_ : Version(); }
   std::optional<Stated> stated() const;
+  const SharedDefinitions& definitions() const { return boundary_.definitions; }
 
  private:
   struct Topic {

@@ -36,8 +36,18 @@ CaptureEnds::Version EndsTracker::version() const {
   return ends_.version();
 }
 
-std::optional<CaptureEnds::Stated> EndsTracker::stated() {
-  if (!is_read_.exchange(true)) task_.wake();
+void EndsTracker::on_reader() {
+  if (is_read_.exchange(true)) return;
+  task_.wake();
+  wakers_.task();
+}
+
+SharedDefinitions EndsTracker::definitions() const {
+  const MutexLock lock(mutex_);
+  return ends_.definitions();
+}
+
+std::optional<CaptureEnds::Stated> EndsTracker::stated() const {
   const MutexLock lock(mutex_);
   return ends_.stated();
 }

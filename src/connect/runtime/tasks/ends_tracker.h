@@ -40,8 +40,12 @@ class EndsTracker {
   void close() { is_closed_ = true; }
 
   CaptureEnds::Version version() const;
-  // From now on, it also looks for records of other writers, and for topics that were created again.
-  std::optional<CaptureEnds::Stated> stated();
+  // A status topic exists. From now on, it also looks for records of other writers, and for topics that were created
+  // again.
+  void on_reader();
+  bool is_read() const { return is_read_; }
+  std::optional<CaptureEnds::Stated> stated() const;
+  SharedDefinitions definitions() const;
   // Asks the task to find out the present position of its database. Returns the number of the request.
   std::int64_t request();
   std::int64_t requests() const { return requests_; }

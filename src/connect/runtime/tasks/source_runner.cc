@@ -7,8 +7,10 @@
 #include "common/foundation/base/backoff.h"
 #include "common/foundation/base/whole_number.h"
 #include "common/io/linux/clock.h"
+#include "connect/runtime/config/capture_mode.h"
 #include "connect/runtime/tasks/batch_writer.h"
 #include "connect/runtime/tasks/source_offsets.h"
+#include "connect/runtime/tasks/table_describer.h"
 
 namespace highwater::connect {
 namespace {
@@ -57,6 +59,7 @@ class SourceRunner final : public WorkerSourceContext {
                                               EndsTracker::Wakers{waker(), environment_.on_statement});
     writer_->reports().track_ends(tracker);
     stated_topics_.reset();
+    describer_.emplace(*this, runtime());
     capture_facts_.on_started(std::move(tracker));
     environment_.on_new_gap();
   }
@@ -65,6 +68,9 @@ class SourceRunner final : public WorkerSourceContext {
 
   CaptureProgress note_progress(const CaptureTask& capture) {
     CaptureProgress progress = capture.progress();
+    // A stream of events gets no topics for empty tables unless SQL needs them.
+    if (const EndsTracker* tracker = ends_tracker(); tracker && (tracker->is_read() || config().own.flag(copy_key)))
+      describer_->describe(capture, progress.shapes);
     if (capture_facts_.on_polled(capture, progress, config(), gaps())) environment_.on_new_gap();
     if (CaptureEnds::Patterns topics = capture_facts_.captured(); ends_tracker() && topics != stated_topics_) {
       stated_topics_ = std::move(topics);
@@ -81,7 +87,9 @@ class SourceRunner final : public WorkerSourceContext {
     tracker.update([&](CaptureEnds& ends) {
       ends.on_skipped(writer_->skipped_refusals());
       if (progress.boundary)
-        ends.on_boundary({std::move(*progress.boundary), progress.current_ms, progress.answered, std::move(held)});
+        ends.on_boundary({std::move(*progress.boundary), progress.current_ms, progress.answered, std::move(held),
+                          describer_->definitions()});
+      if (progress.is_in_snapshot) ends.on_snapshot(describer_->definitions());
       if (!commits_.is_in_transaction()) ends.on_committed();
     });
     // The last records of a transaction do not linger.
@@ -222,6 +230,7 @@ class SourceRunner final : public WorkerSourceContext {
     EndsTracker* const tracker = ends_tracker();
     if (commits_.may_poll()) {
       if (tracker != nullptr) capture->on_request(tracker->requests());
+      if (tracker != nullptr && tracker->is_read()) capture->on_reader();
       HW_TRY(writer_->poll());
       const SourceBatch& batch = writer_->batch();
       has_backlog_ = takes_turns_ && batch.records.size() >= backlog_records && batch.idle_time.count() == 0;
@@ -352,6 +361,7 @@ class SourceRunner final : public WorkerSourceContext {
   bool has_backlog_ = false;                       // as the last poll suggests
   BatchWriter::AbortingRecords aborting_records_;  // they outlast the task
   CaptureEnds::Patterns stated_topics_;
+  std::optional<TableDescriber> describer_;
   std::unique_ptr<SourceTask> task_;
   std::optional<BatchWriter> writer_;  // exists while the task does
 };

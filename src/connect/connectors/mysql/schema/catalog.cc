@@ -12,6 +12,7 @@
 namespace highwater::connect::mysql_schema {
 namespace {
 
+constexpr std::size_t max_gone_tables = 1000;  // whose columns keep their ids
 constexpr std::string_view sequence_definition =
     "(next_not_cached_value BIGINT(21) NOT NULL, minimum_value BIGINT(21) NOT NULL, maximum_value BIGINT(21) NOT NULL,"
     " start_value BIGINT(21) NOT NULL, increment BIGINT(21) NOT NULL, cache_size BIGINT(21) UNSIGNED NOT NULL,"
@@ -93,7 +94,24 @@ class Interpreter {
     return found == catalog_.database_charsets_.end() ? server_charset() : found->second;
   }
 
-  void store(TableChange::Kind kind, Table table, std::optional<TableId> previous_id = {}) {
+  void follow_ids(const Table& table, const std::map<std::string, std::string>& former_names) {
+    std::vector<cdc::ColumnIds::Successor> columns;
+    for (const Column& column : table.columns) {
+      const auto former = former_names.find(column.name);
+      columns.push_back({column.name, former == former_names.end() ? column.name : former->second});
+    }
+    auto& all = catalog_.column_ids_;
+    if (all.size() > catalog_.entries_.size() + max_gone_tables)
+      std::erase_if(all, [&](const auto& one) { return !catalog_.entries_.contains(one.first); });
+    std::shared_ptr<const cdc::ColumnIds>& known = all[lookup_id(server_, table.id)];
+    cdc::ColumnIds ids = known ? *known : cdc::ColumnIds();
+    ids.follow(columns);
+    known = std::make_shared<const cdc::ColumnIds>(std::move(ids));
+  }
+
+  void store(TableChange::Kind kind, Table table, std::optional<TableId> previous_id = {},
+             const std::map<std::string, std::string>& former_names = {}) {
+    follow_ids(table, former_names);
     auto stored = std::make_shared<const Table>(std::move(table));
     catalog_.entries_[lookup_id(server_, stored->id)] = {stored->id, stored};
     effect_.changes.push_back({kind, stored->id, std::move(previous_id), stored});
@@ -331,6 +349,8 @@ class Interpreter {
     const Entry* old = entry(id);
     effect_.changes_values = changes_values(old && old->table ? *old->table : Table(), edit);
     effect_.adds_columns = std::ranges::any_of(edit.definitions, [](const auto& one) { return one.replaces.empty(); });
+    if (old && !new_id) effect_.altered = old->table;
+    const auto renamed = effect_.altered ? former_names(*effect_.altered, edit) : std::map<std::string, std::string>();
     Result<Table> table = edited(id, std::move(edit), syntax_error);
     if (table) {
       effect_.drops_columns = std::ranges::any_of(
@@ -342,7 +362,7 @@ class Interpreter {
     if (!table) lose(id, table.error().text);
     if (new_id) forget(id);
     if (table) {
-      store(TableChange::Kind::alter, std::move(*table), new_id ? std::optional(id) : std::nullopt);
+      store(TableChange::Kind::alter, std::move(*table), new_id ? std::optional(id) : std::nullopt, renamed);
     } else if (new_id) {
       lose(*new_id, table.error().text);
     }
@@ -406,6 +426,15 @@ std::vector<std::shared_ptr<const Table>> Catalog::tables() const {
     if (entry.table) known.push_back(entry.table);
   }
   return known;
+}
+
+cdc::OtherIds Catalog::other_ids(const Table& table) const {
+  const auto found = column_ids_.find(lookup_id(server_, table.id));
+  if (found == column_ids_.end()) return {};
+  std::vector<std::string> names;
+  names.reserve(table.columns.size());
+  for (const Column& column : table.columns) names.push_back(column.name);
+  return found->second->other_ids(names);
 }
 
 void Catalog::set_labels(const TableId& id, std::string_view column, std::vector<std::string> labels) {

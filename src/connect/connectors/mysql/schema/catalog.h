@@ -18,6 +18,7 @@
 
 #include "common/foundation/base/result.h"
 #include "connect/connectors/mysql/schema/table.h"
+#include "serde/cdc/column_ids.h"
 
 namespace highwater::connect::mysql_schema {
 
@@ -115,7 +116,8 @@ struct Effect {
   bool changes_values = false;
   bool adds_columns = false;
   bool drops_columns = false;
-  bool changes_key = false;  // its rows may have other keys than before
+  bool changes_key = false;                   // its rows may have other keys than before
+  std::shared_ptr<const Table> altered = {};  // as it was before, if it keeps its name
   // Those that an UPDATE sets. It writes only those of `tables` that have one of them.
   std::vector<std::string> set_columns = {};
   // The statement could not be followed for these tables. The task must fail if one of them is captured. They stay
@@ -144,6 +146,8 @@ class Catalog {
   bool has_database(const std::string& name) const;
   // In the order of their ids.
   std::vector<std::shared_ptr<const Table>> tables() const;
+  // For the columns of a table that has or had this name.
+  cdc::OtherIds other_ids(const Table& table) const;
   // Replaces the labels of an ENUM or SET column with those from a better source, such as a table map event. Does
   // nothing for another column.
   void set_labels(const TableId& id, std::string_view column, std::vector<std::string> labels);
@@ -165,6 +169,8 @@ class Catalog {
   std::map<std::string, std::string> database_charsets_;
   // In lower case: columns that a name has had before its table was altered or renamed. A copy may still have them.
   std::map<TableId, std::set<std::string>> former_columns_;
+  // They stay with a name when its table leaves, for the next table of that name.
+  std::map<TableId, std::shared_ptr<const cdc::ColumnIds>> column_ids_;
 };
 
 }  // namespace highwater::connect::mysql_schema

@@ -440,6 +440,19 @@ bool changes_values(const Table& old, const TableEdit& edit) {
          std::ranges::any_of(edit.adjustments, [](const auto& one) { return !one.new_name.empty(); });
 }
 
+std::map<std::string, std::string> former_names(const Table& old, const TableEdit& edit) {
+  std::map<std::string, std::string> names;
+  for (const TableEdit::Adjustment& one : edit.adjustments)
+    if (const auto place = old.find(one.column); place && !one.new_name.empty())
+      names[one.new_name] = old.columns[*place].name;
+  for (const TableEdit::Definition& one : edit.definitions) {
+    const auto place = old.find(one.replaces);
+    const bool is_unmet = one.conditional && (one.replaces.empty() ? old.find(one.column.name).has_value() : !place);
+    if (!is_unmet) names[one.column.name] = place ? old.columns[*place].name : "";
+  }
+  return names;
+}
+
 bool changes_key(const Table& old, const Table& changed) {
   if (changed.key.empty()) return false;
   if (old.key != changed.key) return true;

@@ -4,6 +4,7 @@
 #pragma once
 
 #include <cstddef>
+#include <map>
 #include <optional>
 #include <string>
 #include <vector>
@@ -74,6 +75,9 @@ struct TableEdit {
 
 // Whether the edit renames a column, adds one that is not null, or may convert values.
 bool changes_values(const Table& old, const TableEdit& edit);
+
+// The old names of the columns that it renames, by their new names, and an empty one for each that it adds.
+std::map<std::string, std::string> former_names(const Table& old, const TableEdit& edit);
 
 // Whether the changed table has a key, and that may have other columns or values than the old one.
 bool changes_key(const Table& old, const Table& changed);

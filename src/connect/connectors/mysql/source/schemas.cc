@@ -240,9 +240,14 @@ TaskResult<std::shared_ptr<const Table>> Schemas::table(const TableId& id, const
   if (table && &table->definition() == definition.get()) return table;
   if (options_.captures(id)) HW_TRY(topics_.claim(id.to_string(), gaps_));
   Collations collations;
-  if (options_.captures(id) && std::ranges::any_of(definition->columns, has_collation))
-    if (auto connection = open_database(options_, context_)) collations = read_collations(*connection, *definition);
-  auto created = Table::create(definition, options_, context_.log(), &gaps_, collations);
+  if (options_.captures(id) && std::ranges::any_of(definition->columns, has_collation)) {
+    if (!connection_ || connection_->is_closed())
+      if (auto opened = open_database(options_, context_)) connection_ = std::move(*opened);
+    if (connection_) collations = read_collations(*connection_, *definition);
+  }
+  ++tables_made_;
+  auto created =
+      Table::create(definition, options_, context_.log(), &gaps_, collations, catalog_.other_ids(*definition));
   if (!created) return fatal(fmt::format("The table {} cannot be captured: {}", id.to_string(), created.error().text));
   return table = std::make_shared<const Table>(std::move(*created));
 }

@@ -54,6 +54,10 @@ class Schemas {
   const mysql_schema::StatedCascades& cascades() const { return cascades_; }
   std::vector<TableId> captured_tables() const;
   std::string history_head() const { return history_.head(); }
+  // Rises when table() gives a new one.
+  std::int64_t tables_made() const { return tables_made_; }
+  // table() keeps a connection for the next one until this call.
+  void disconnect() { connection_.reset(); }
 
  private:
   TaskResult<> add(const TableId& id, const std::string& ddl, const Position& position);
@@ -79,6 +83,8 @@ class Schemas {
   capture::TopicOwners topics_;
   std::map<TableId, std::shared_ptr<const Table>> tables_;                 // made from catalog_ on demand
   std::map<TableId, std::shared_ptr<const mysql_schema::Table>> labeled_;  // definitions whose labels are certain
+  std::int64_t tables_made_ = 0;
+  std::optional<mysql::Connection> connection_;
 };
 
 }  // namespace highwater::connect::mysql_source

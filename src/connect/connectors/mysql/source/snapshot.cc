@@ -11,9 +11,10 @@
 
 namespace highwater::connect::mysql_source {
 
-Snapshot::Snapshot(View view, const capture::EarlierRows& earlier, const Server& server, const Options& options,
-                   capture::Gaps& gaps, SourceContext& context)
+Snapshot::Snapshot(View view, const capture::EarlierRows& earlier, const mysql_schema::Catalog& streamed,
+                   const Server& server, const Options& options, capture::Gaps& gaps, SourceContext& context)
     : earlier_(earlier),
+      streamed_(streamed),
       options_(options),
       gaps_(gaps),
       context_(context),
@@ -76,8 +77,8 @@ TaskResult<> Snapshot::start_table(const TableId& id, std::vector<Record>& recor
   const std::string name = id.to_string();
   const auto definition = catalog_.find(id);
   if (!definition) return fatal(fmt::format("The definition of {} cannot be read: {}", name, catalog_.why_unknown(id)));
-  auto table =
-      Table::create(definition, options_, context_.log(), &gaps_, read_collations(view_.connection, *definition));
+  auto table = Table::create(definition, options_, context_.log(), &gaps_,
+                             read_collations(view_.connection, *definition), streamed_.other_ids(*definition));
   if (!table) return fatal(fmt::format("The table {} cannot be captured: {}", name, table.error().text));
   table_ = std::move(*table);
   const capture::HasKey key{!table_->events().key_columns().empty()};

@@ -18,9 +18,9 @@ inline constexpr std::size_t batch_bytes = capture::batch_bytes / 2;
 
 class Snapshot {
  public:
-  // The references outlive it.
-  Snapshot(View view, const capture::EarlierRows& earlier, const Server& server, const Options& options,
-           capture::Gaps& gaps, SourceContext& context);
+  // The references outlive it. The stream's catalog has the ids of the columns.
+  Snapshot(View view, const capture::EarlierRows& earlier, const mysql_schema::Catalog& streamed, const Server& server,
+           const Options& options, capture::Gaps& gaps, SourceContext& context);
 
   // Appends a batch. True after the last row.
   TaskResult<bool> read(std::vector<Record>& records);
@@ -35,6 +35,7 @@ class Snapshot {
   TaskResult<std::string> override_source(const std::string& query);
 
   const capture::EarlierRows& earlier_;
+  const mysql_schema::Catalog& streamed_;
   const Options& options_;
   capture::Gaps& gaps_;
   SourceContext& context_;

@@ -19,6 +19,7 @@
 #include "connect/connectors/mysql/source/change_stream.h"
 #include "connect/connectors/mysql/source/obstacles.h"
 #include "connect/connectors/mysql/source/old_offsets.h"
+#include "connect/connectors/mysql/source/shapes.h"
 #include "connect/connectors/mysql/source/snapshot.h"
 
 namespace highwater::connect::mysql_source {
@@ -72,6 +73,7 @@ class BinlogSource final : public CaptureTask {
 
   TaskResult<> poll(SourceBatch& batch) override {
     is_at_boundary_ = false;
+    if (snapshot_ && options_.streams()) shapes_.update(*schemas_, offset_.position);
     if (std::exchange(owes_first_offset_, false)) return commit_offset(batch);
     if (snapshot_) return poll_snapshot(batch);
     if (!options_.streams()) {
@@ -101,6 +103,7 @@ class BinlogSource final : public CaptureTask {
                              capture::tables_without_rows(incremental_->queue()), captured_names()};
     if (is_at_boundary_ && stream_) progress.boundary = stream_->offset().position.at.text();
     probe_.add_to(progress);
+    progress.shapes = shapes_.get();
     return progress;
   }
   std::vector<cdc::Gap> gaps() const override { return gaps_.unaccepted(); }
@@ -233,7 +236,7 @@ class BinlogSource final : public CaptureTask {
       if (json.contains("snapshot_replaces"))
         for (const TableId& id : view.tables) earlier_.add_stale(id.to_string());
       incremental_->repeats().open();
-      snapshot_.emplace(std::move(view), earlier_, server_, options_, gaps_, context_);
+      snapshot_.emplace(std::move(view), earlier_, schemas_->catalog(), server_, options_, gaps_, context_);
     } else {
       HW_TRY(begin_stream(std::move(log)));
     }
@@ -279,7 +282,7 @@ class BinlogSource final : public CaptureTask {
       HW_ASSIGN(const mysql::Connection newest, open_database(options_, context_));
       offset_.last_older_thread = static_cast<std::uint32_t>(newest.id());
       offset_.first_server_id = whole_number<std::uint32_t>(server_.variables["server_id"]).value_or(0);
-      snapshot_.emplace(std::move(view), earlier_, server_, options_, gaps_, context_);
+      snapshot_.emplace(std::move(view), earlier_, schemas_->catalog(), server_, options_, gaps_, context_);
     }
     incremental_->repeats().close();
     offset_.history = schemas_->history_head();
@@ -366,9 +369,11 @@ class BinlogSource final : public CaptureTask {
     if (!incremental_->holds_stream()) HW_TRY(stream_->read(batch, incremental_->stream_limit()));
     HW_TRY(incremental_->advance(stream_->offset(), stream_->transactions(), batch));
     list_shared_keys();
+    schemas_->disconnect();
     if (stream_->is_between_transactions()) {
       probe_.advance([this](const Position& end) { return stream_->has_passed(end.at); });
       is_at_boundary_ = stream_->is_past_repeats();
+      if (is_at_boundary_) shapes_.update(*schemas_, stream_->offset().position);
     }
     const Clock::time_point now = Clock::now();
     Clock::time_point due = std::min(now + offset_interval, std::max(now, incremental_->due()));
@@ -412,6 +417,7 @@ class BinlogSource final : public CaptureTask {
   mutable TableNames names_;
   mutable std::string names_head_;  // of the history that they follow from
   std::string keys_head_;           // the same for list_shared_keys()
+  Shapes shapes_;
   std::optional<IncrementalReader> incremental_;
   capture::EarlierRows earlier_;
   Offset offset_;  // where the stream starts

@@ -118,7 +118,8 @@ Table::Table(std::shared_ptr<const mysql_schema::Table> definition, capture::Tab
 }
 
 Result<Table> Table::create(std::shared_ptr<const mysql_schema::Table> definition, const Options& options,
-                            const Logger& log, capture::Gaps* gaps, const Collations& collations) {
+                            const Logger& log, capture::Gaps* gaps, const Collations& collations,
+                            const cdc::OtherIds& ids) {
   const std::string name = definition->id.to_string();
   const std::vector<std::size_t> key = key_cells(*definition, options, log);
   std::vector<std::optional<ColumnType>> types;
@@ -149,7 +150,7 @@ Result<Table> Table::create(std::shared_ptr<const mysql_schema::Table> definitio
     types.back() = std::move(*type);
   }
   SourceBlock source(options, definition->id);
-  HW_ASSIGN(capture::Table events, capture::Table::create(name, columns, source.schema(), options, log));
+  HW_ASSIGN(capture::Table events, capture::Table::create(name, columns, source.schema(), options, log, {}, ids));
   Table table(std::move(definition), std::move(events), std::move(source), options);
   table.types_ = std::move(types);
   table.gaps_ = gaps;

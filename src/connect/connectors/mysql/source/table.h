@@ -54,7 +54,8 @@ class Table {
   // The options and the gaps must outlive the table. With gaps, it applies Options::substitutes_values, and
   // lists zero dates and, in a copy, the years that enable.time.adjuster changes.
   static Result<Table> create(std::shared_ptr<const mysql_schema::Table> definition, const Options& options,
-                              const Logger& log, capture::Gaps* gaps = nullptr, const Collations& collations = {});
+                              const Logger& log, capture::Gaps* gaps = nullptr, const Collations& collations = {},
+                              const cdc::OtherIds& ids = {});
 
   const mysql_schema::Table& definition() const { return *definition_; }
   const std::string& full_name() const { return events_.full_name(); }

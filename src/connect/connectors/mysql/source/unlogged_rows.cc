@@ -7,6 +7,7 @@
 #include <set>
 
 #include "connect/connectors/mysql/schema/table_edit.h"
+#include "connect/connectors/mysql/source/table.h"
 
 namespace highwater::connect::mysql_source {
 namespace {
@@ -78,6 +79,32 @@ void add_moves(const mysql_schema::Effect& effect, const std::string& at, std::v
   }
 }
 
+// What ALTER TABLE has left in another form in the earlier events, although it has kept the values.
+struct OtherForms {
+  bool values = false;
+  bool key = false;
+};
+
+// Each event has its own schema, so other forms are no gap where the table cannot be read again.
+OtherForms find_other_forms(const mysql_schema::Effect& effect, const Options& options) {
+  if (!effect.altered || !options.is_copy) return {};
+  const capture::TablePolicy policy = options.policy_for(effect.altered->id.to_string());
+  const KnownTable changed = definition_after(effect, effect.altered->id);
+  if (!changed || policy.altered == capture::TablePolicy::Altered::unlisted) return {};
+  const Logger silent(silent_log_sink(), "");
+  const auto before = Table::create(effect.altered, options, silent), after = Table::create(changed, options, silent);
+  if (!before || !after) return {};
+  OtherForms found;
+  found.key = !policy.is_merged &&
+              capture::form_of_key(before->events().key_schema()) != capture::form_of_key(after->events().key_schema());
+  const std::span<const capture::Column> earlier = before->events().value_columns();
+  found.values = std::ranges::any_of(after->events().value_columns(), [&](const capture::Column& column) {
+    const auto old = std::ranges::find(earlier, column.name, &capture::Column::name);
+    return old != earlier.end() && capture::form_of(old->field.schema) != capture::form_of(column.field.schema);
+  });
+  return found;
+}
+
 }  // namespace
 
 std::vector<UnloggedRows> find_unlogged_rows(const mysql_schema::Effect& effect, const std::string& at,
@@ -88,16 +115,18 @@ std::vector<UnloggedRows> find_unlogged_rows(const mysql_schema::Effect& effect,
                      fmt::format("{} has changed the rows of {} at {}, and the binlog has no events for that",
                                  effect.unlogged_by, id.to_string(), at)});
   add_moves(effect, at, found);
+  const OtherForms forms = find_other_forms(effect, options);
   // Consumers learn of a dropped column only from a row without it.
-  const bool changes_values = effect.changes_values || (effect.drops_columns && options.is_copy);
-  if (changes_values || effect.adds_columns || effect.changes_key) {
+  const bool changes_values = effect.changes_values || forms.values || (effect.drops_columns && options.is_copy);
+  const bool changes_key = effect.changes_key || forms.key;
+  if (changes_values || effect.adds_columns || changes_key) {
     const TableId& id = effect.tables.back();
     const auto problem = [&](const char* what) {
       return fmt::format("ALTER TABLE at {} may have changed {} of {} without producing change events", at, what,
                          id.to_string());
     };
     found.push_back({id, changes_values ? TableEvent::altered_values : TableEvent::altered_columns, problem("values")});
-    if (effect.changes_key) found.push_back({id, TableEvent::changed_rows, problem("the keys")});
+    if (changes_key) found.push_back({id, TableEvent::changed_rows, problem("the keys")});
   }
   std::erase_if(found, [&](const UnloggedRows& rows) { return !options.captures(rows.id); });
   return found;

@@ -57,7 +57,8 @@ SELECT c.oid, hashtext(string_agg(attnum || ':' || a.xmin, ',' ORDER BY attnum))
           SELECT unnest(ARRAY[t.oid, typelem, typbasetype]) FROM pg_attribute x JOIN pg_type t ON t.oid = x.atttypid WHERE x.attrelid = c.oid))),
        (SELECT string_agg(k.attnum || '=' || k.xmin || ':' || k.atttypid, ',' ORDER BY k.attnum) FROM pg_attribute k WHERE k.attrelid = c.oid AND EXISTS (
           SELECT FROM pg_index WHERE indrelid = c.oid AND (indisprimary OR indisreplident) AND k.attnum = ANY ((indkey::int2[])[0:indnkeyatts - 1]))),
-       coalesce(max(attnum) FILTER (WHERE atthasmissing OR (relkind = 'p' AND atthasdef)), 0)
+       coalesce(max(attnum) FILTER (WHERE atthasmissing OR (relkind = 'p' AND atthasdef)), 0),
+       (SELECT string_agg(indexrelid || ':' || i.xmin, ',' ORDER BY indexrelid) FROM pg_index i WHERE indrelid = c.oid AND indisunique)
 FROM pg_class c JOIN pg_attribute a ON attrelid = c.oid AND attnum > 0 WHERE c.oid = ANY ('{{{}}}') GROUP BY c.oid, relfilenode)";
 
 constexpr std::string_view result_query = R"(
@@ -163,7 +164,8 @@ TaskResult<std::map<Oid, ColumnDigest>> read_column_digests(postgres::Connection
                                                        .names = rows.text(row, 3),
                                                        .labels = rows.text(row, 4),
                                                        .keys = rows.text(row, 5),
-                                                       .last_filled = static_cast<std::size_t>(rows.integer(row, 6))};
+                                                       .last_filled = static_cast<std::size_t>(rows.integer(row, 6)),
+                                                       .unique_indexes = rows.text(row, 7)};
   return digests;
 }
 

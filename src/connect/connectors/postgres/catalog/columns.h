@@ -82,12 +82,13 @@ TaskResult<std::string> read_column_versions(postgres::Connection& connection, O
 struct ColumnDigest {
   static constexpr std::string_view dropped_name = "-----";
 
-  std::int64_t xmin_hash = 0;   // every change of a column changes it; never 0 for a table that exists
-  std::int64_t files = 0;       // the number of its file, which a rewrite changes
-  std::string names;            // a hash of 5 characters for each column that the table has or had
-  std::string labels;           // the same for the labels of its enum types, oldest first
-  std::string keys;             // NUMBER=XMIN:TYPE for each column of the key or replica identity, with commas
-  std::size_t last_filled = 0;  // the number of the last column that was added with a default
+  std::int64_t xmin_hash = 0;       // every change of a column changes it; never 0 for a table that exists
+  std::int64_t files = 0;           // the number of its file, which a rewrite changes
+  std::string names;                // a hash of 5 characters for each column that the table has or had
+  std::string labels;               // the same for the labels of its enum types, oldest first
+  std::string keys;                 // NUMBER=XMIN:TYPE for each column of the key or replica identity, with commas
+  std::size_t last_filled = 0;      // the number of the last column that was added with a default
+  std::string unique_indexes = {};  // differs when they do
 };
 
 TaskResult<std::map<Oid, ColumnDigest>> read_column_digests(postgres::Connection& connection,

@@ -176,7 +176,8 @@ const Attribute* find_attribute(const Relation& relation, std::size_t cell, cons
 }
 
 TaskResult<Table> describe_table(postgres::Connection& connection, const Relation& relation,
-                                 const Attributes& attributes, const Options& options, const Logger& log) {
+                                 const Attributes& attributes, const Options& options, const Logger& log,
+                                 const cdc::OtherIds& ids) {
   HW_ASSIGN(ColumnInfos columns, resolve_types(connection, relation));
   HW_ASSIGN(auto collations, read_collation_names(connection, relation.id));
   for (std::size_t cell = 0; cell < columns.size(); ++cell) {
@@ -195,7 +196,7 @@ TaskResult<Table> describe_table(postgres::Connection& connection, const Relatio
   const auto create = [&](KeyFormat format) {
     ColumnInfos keyed = columns;
     if (!has_own_key && format != KeyFormat::first) prefer_primary_key(relation, attributes, keyed);
-    return Table::create(relation.schema, relation.name, keyed, format, options, log, collations[0], unpublished);
+    return Table::create(relation.schema, relation.name, keyed, format, options, log, collations[0], unpublished, ids);
   };
   HW_ASSIGN(auto table, or_fatal(create(options.key_format)));
   if (options.key_format == KeyFormat::unknown) {

@@ -34,6 +34,7 @@ bool has_unique_key(const Attributes& attributes);
 const Attribute* find_attribute(const Relation& relation, std::size_t cell, const Attributes& attributes);
 // Adds what pgoutput does not send: the names of types, the key, defaults and NOT NULL.
 TaskResult<Table> describe_table(postgres::Connection& connection, const Relation& relation,
-                                 const Attributes& attributes, const Options& options, const Logger& log);
+                                 const Attributes& attributes, const Options& options, const Logger& log,
+                                 const cdc::OtherIds& ids = {});
 
 }  // namespace highwater::connect::postgres_source

@@ -25,14 +25,14 @@ std::string transaction_id(const Origin& origin, Lsn lsn) { return fmt::format("
 }  // namespace
 
 ChangeStream::ChangeStream(postgres::Connection connection, const Position& position, const ReplayCheck& replay,
-                           IncrementalReader& incremental, const Options& options, capture::Gaps& gaps,
-                           SourceContext& context)
+                           ColumnHistory& history, IncrementalReader& incremental, const Options& options,
+                           capture::Gaps& gaps, SourceContext& context)
     : connection_(std::move(connection)),
       incremental_(&incremental),
       options_(&options),
       gaps_(&gaps),
       context_(&context),
-      tables_(options, gaps, context),
+      tables_(history, options, gaps, context),
       position_(position),
       replay_(replay),
       silence_due_(Clock::now() + options.connection_options.silence_limit / 2),
@@ -40,8 +40,9 @@ ChangeStream::ChangeStream(postgres::Connection connection, const Position& posi
   if (!options.transaction_topic.empty()) transactions_.emplace(options.transaction_topic);
 }
 
-TaskResult<ChangeStream> ChangeStream::start(Replication replication, Position position, IncrementalReader& incremental,
-                                             const Options& options, capture::Gaps& gaps, SourceContext& context) {
+TaskResult<ChangeStream> ChangeStream::start(Replication replication, Position position, ColumnHistory& history,
+                                             IncrementalReader& incremental, const Options& options,
+                                             capture::Gaps& gaps, SourceContext& context) {
   const Lsn confirmed = replication.server.slot->confirmed;
   position.lsn = std::max(position.lsn, confirmed);  // after Debezium
   position.timeline = replication.server.timeline;
@@ -60,7 +61,8 @@ TaskResult<ChangeStream> ChangeStream::start(Replication replication, Position p
                   postgres::quote_text(postgres::quote_name(options.publication)))));
   context.log().info("Reading the replication slot {} from {}", options.slot, format_lsn(position.lsn));
   incremental.on_new_stream(*position.last);
-  ChangeStream stream(std::move(replication.connection), position, replay, incremental, options, gaps, context);
+  ChangeStream stream(std::move(replication.connection), position, replay, history, incremental, options, gaps,
+                      context);
   stream.repeats_end_ = repeats_end;
   return stream;
 }
@@ -249,6 +251,7 @@ void ChangeStream::note_table(const StreamTable& table, char operation) {
 
 TaskResult<> ChangeStream::handle_captured(StreamTable& table, char operation, std::vector<Record>& records) {
   const std::string& name = table.events->full_name();
+  if (std::exchange(table.may_be_new, false)) reshaped_[name] = position_.last->id;
   if (incremental_->read_points().includes(name, position_.last->id, commit_lsn_)) return {};
   if (!is_delivered_ || transactions_ || table.has_deferrable_key) HW_TRY(append_events(table, operation, records));
   if (is_delivered_) return {};

@@ -18,8 +18,9 @@ namespace highwater::connect::postgres_source {
 class ChangeStream {
  public:
   // The server has the slot, and find_gap() has found none. The references outlive the stream.
-  static TaskResult<ChangeStream> start(Replication replication, Position position, IncrementalReader& incremental,
-                                        const Options& options, capture::Gaps& gaps, SourceContext& context);
+  static TaskResult<ChangeStream> start(Replication replication, Position position, ColumnHistory& history,
+                                        IncrementalReader& incremental, const Options& options, capture::Gaps& gaps,
+                                        SourceContext& context);
 
   // Returns whether the position is worth an offset even without records. If the server had nothing to send, the batch
   // has an idle_socket.
@@ -34,6 +35,8 @@ class ChangeStream {
   const Position& position() const { return position_; }
   // The captured tables that were truncated or described since the last call.
   StreamedTables::Entries take_streamed() { return std::exchange(streamed_, {}); }
+  // Those whose events may have got another shape since the last call, each with the last such transaction.
+  std::map<std::string, std::uint32_t> take_reshaped() { return std::exchange(reshaped_, {}); }
   // After an error of read(): whether the server's log differs from the one that the position is of.
   bool has_diverged() const { return has_diverged_; }
   TaskResult<> confirm(Lsn lsn);
@@ -41,7 +44,8 @@ class ChangeStream {
 
  private:
   ChangeStream(postgres::Connection connection, const Position& position, const ReplayCheck& replay,
-               IncrementalReader& incremental, const Options& options, capture::Gaps& gaps, SourceContext& context);
+               ColumnHistory& history, IncrementalReader& incremental, const Options& options, capture::Gaps& gaps,
+               SourceContext& context);
 
   TaskResult<> read_messages(SourceBatch& batch);
   TaskResult<> check_silence();
@@ -67,6 +71,7 @@ class ChangeStream {
   std::optional<capture::TransactionRecords> transactions_;
   std::vector<std::uint32_t> described_;  // since the last change
   StreamedTables::Entries streamed_;
+  std::map<std::string, std::uint32_t> reshaped_;
   Lsn repeats_end_ = 0;  // the end of the log at the start; see capture::Repeats
   Message message_;
   Origin origin_;

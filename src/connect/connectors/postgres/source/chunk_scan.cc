@@ -60,13 +60,16 @@ TaskResult<> ChunkScan::follow_publication(postgres::Connection& connection, con
   return {};
 }
 
-TaskResult<> ChunkScan::describe(postgres::Connection& connection, const Logger& log) {
+TaskResult<> ChunkScan::describe(postgres::Connection& connection, ColumnHistory& history, const Logger& log) {
   HW_ASSIGN(const Attributes attributes, list_attributes(connection, captured_.relation));
   HW_TRY(follow_publication(connection, attributes));
   Relation relation = captured_.published(attributes);
+  cdc::OtherIds ids = history.follow(relation, attributes);
   // The key can change without the columns.
-  if (!table_ || relation.columns != relation_.columns || order_ != order_columns(attributes, request_, *table_)) {
-    HW_ASSIGN(table_, describe_table(connection, relation, attributes, *options_, log));
+  if (!table_ || ids != ids_ || relation.columns != relation_.columns ||
+      order_ != order_columns(attributes, request_, *table_)) {
+    HW_ASSIGN(table_, describe_table(connection, relation, attributes, *options_, log, ids));
+    ids_ = std::move(ids);
     relation_ = std::move(relation);
   }
   order_ = order_columns(attributes, request_, *table_);

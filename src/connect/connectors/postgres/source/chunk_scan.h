@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "connect/connectors/capture/snapshot_reader.h"
+#include "connect/connectors/postgres/source/column_history.h"
 #include "connect/connectors/postgres/source/publication.h"
 
 namespace highwater::connect::postgres_source {
@@ -23,7 +24,7 @@ class ChunkScan {
 
   const CapturedTable& captured() const { return captured_; }
   // Reads the present columns. It precedes the functions below.
-  TaskResult<> describe(postgres::Connection& connection, const Logger& log);
+  TaskResult<> describe(postgres::Connection& connection, ColumnHistory& history, const Logger& log);
 
   Table& table() { return *table_; }
   // Whether columns order the rows, as read() needs.
@@ -43,6 +44,7 @@ class ChunkScan {
   capture::SnapshotRequest request_;
   std::vector<std::string> names_;  // of the columns when captured_ was last compared with them
   Relation relation_;               // that table_ was made for
+  cdc::OtherIds ids_;               // the same
   std::optional<Table> table_;
   std::vector<std::string> order_;
   std::int64_t chunk_rows_;  // less than configured while rows are large

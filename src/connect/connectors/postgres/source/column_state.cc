@@ -1,5 +1,7 @@
 #include "connect/connectors/postgres/source/column_state.h"
 
+#include <fmt/core.h>
+
 #include <algorithm>
 #include <set>
 #include <string_view>
@@ -7,6 +9,7 @@
 #include <vector>
 
 #include "common/foundation/base/try.h"
+#include "common/foundation/crypto/crc32c.h"
 #include "common/http/message.h"
 
 namespace highwater::connect::postgres_source {
@@ -14,6 +17,12 @@ namespace {
 
 constexpr std::string_view hex_digits = "0123456789abcdef";
 constexpr std::string_view dropped_digits = "ghijklmnopqrstuv";
+constexpr std::size_t form_width = 4;
+constexpr std::string_view no_form = "----";
+
+std::string form_hash(const std::string& form) {
+  return fmt::format("{:04x}", crypto::crc32c(as_bytes(form)) & 0xffffU);
+}
 
 std::string with_first_digit(std::string name, std::string_view from, std::string_view to) {
   if (const std::size_t digit = from.find(name.front()); digit != std::string_view::npos) name.front() = to[digit];
@@ -57,11 +66,13 @@ ColumnChange advance_columns(ColumnState& state, ColumnState next) {
   const bool is_rewritten = state.files != next.files;
   bool is_changed = is_rewritten || next.last_filled > state.names.size() / width;
   bool has_lost_column = false;
+  bool has_unseen_column = false;  // its events may pass for those of a later one
   std::set<std::string> earlier;
   for (std::size_t at = 0; at < next.names.size(); at += width) {
     const std::string name = next.names.substr(at, width);
     if (at + width > state.names.size()) {
-      is_changed = is_changed || (name != dropped_name && earlier.contains(name));
+      is_changed = is_changed || (name != dropped_name && (has_unseen_column || earlier.contains(name)));
+      has_unseen_column = has_unseen_column || name == dropped_name;
       continue;
     }
     const std::string& old =
@@ -76,6 +87,27 @@ ColumnChange advance_columns(ColumnState& state, ColumnState next) {
   if (has_other_key || (is_rewritten && has_converted_key(old.keys, state.keys))) return ColumnChange::key;
   if (is_changed) return ColumnChange::values;
   return has_lost_column ? ColumnChange::dropped_column : ColumnChange::definition;
+}
+
+std::string read_forms(const capture::Table& events, const Attributes& attributes) {
+  std::string forms = form_hash(capture::form_of_key(events.key_schema()));
+  const std::span<const capture::Column> columns = events.value_columns();
+  for (const Attribute& attribute : attributes) {
+    const auto column = std::ranges::find(columns, attribute.column.name, &capture::Column::name);
+    if (column == columns.end()) continue;
+    forms.resize(static_cast<std::size_t>(attribute.number) * form_width, no_form.front());
+    forms += form_hash(capture::form_of(column->field.schema));
+  }
+  return forms;
+}
+
+ColumnChange compare_forms(std::string_view earlier, std::string_view present) {
+  for (std::size_t at = 0; at < std::min(earlier.size(), present.size()); at += form_width) {
+    const std::string_view before = earlier.substr(at, form_width), after = present.substr(at, form_width);
+    if (before != after && before != no_form && after != no_form)
+      return at == 0 ? ColumnChange::key : ColumnChange::values;
+  }
+  return ColumnChange::none;
 }
 
 TaskResult<std::map<std::uint32_t, ColumnState>> read_column_states(postgres::Connection& connection,

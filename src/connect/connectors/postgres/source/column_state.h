@@ -4,6 +4,8 @@
 #include <cstdint>
 #include <map>
 #include <span>
+#include <string>
+#include <string_view>
 
 #include "connect/connectors/postgres/catalog/columns.h"
 #include "connect/connectors/postgres/source/publication.h"
@@ -28,6 +30,12 @@ enum class ColumnChange : std::uint8_t {
 
 // Moves `state` on. Pure.
 ColumnChange advance_columns(ColumnState& state, ColumnState next);
+
+// Hashes of capture::form_of_key(), and of capture::form_of() for each number of a column.
+std::string read_forms(const capture::Table& events, const Attributes& attributes);
+// Whether earlier events have a value or their key in another form. That can happen without a rewrite, as from
+// timestamp to timestamptz. Empty forms are unknown. Pure.
+ColumnChange compare_forms(std::string_view earlier, std::string_view present);
 
 // By the tables' ids. Those that were dropped meanwhile have an unknown state.
 TaskResult<std::map<std::uint32_t, ColumnState>> read_column_states(postgres::Connection& connection,

@@ -170,7 +170,7 @@ bool IncrementalReader::sees_streamed() {
 
 TaskResult<ReadResult> IncrementalReader::read_locked(const capture::ReadOrder& order, Lsn lsn) {
   if (!sees_streamed()) return Delay{"a commit to become visible", retry_delay};
-  HW_TRY(scan_->describe(*connection_, context_.log()));
+  HW_TRY(scan_->describe(*connection_, history_, context_.log()));
   if (order.needs_whole || (!scan_->has_order() && order.request.replaces)) return begin_whole_read();
   capture::Chunk chunk{.progress = order.progress};
   HW_TRY(scan_->read(*connection_, lsn, chunk));

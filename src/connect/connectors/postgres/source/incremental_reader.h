@@ -27,8 +27,10 @@ using Clock = std::chrono::steady_clock;
 class IncrementalReader final : private capture::SnapshotReader {
  public:
   // The references outlive it.
-  IncrementalReader(const Json& offset, const Options& options, capture::Gaps& gaps, SourceContext& context)
-      : options_(options),
+  IncrementalReader(const Json& offset, ColumnHistory& history, const Options& options, capture::Gaps& gaps,
+                    SourceContext& context)
+      : history_(history),
+        options_(options),
         gaps_(gaps),
         context_(context),
         points_(offset),
@@ -94,6 +96,7 @@ class IncrementalReader final : private capture::SnapshotReader {
   TaskResult<capture::ReadResult> begin_whole_read();
   bool sees_streamed();
 
+  ColumnHistory& history_;
   const Options& options_;
   capture::Gaps& gaps_;
   SourceContext& context_;

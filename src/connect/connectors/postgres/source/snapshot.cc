@@ -40,7 +40,8 @@ TaskResult<> lock_unchanged(postgres::Connection& connection, postgres::Connecti
 }  // namespace
 
 TaskResult<Snapshot> Snapshot::begin(const std::string& exported, Lsn lsn, const capture::EarlierRows& earlier,
-                                     const Options& options, capture::Gaps& gaps, SourceContext& context) {
+                                     ColumnHistory& history, const Options& options, capture::Gaps& gaps,
+                                     SourceContext& context) {
   HW_ASSIGN(postgres::Connection connection, open_database(options, context));
   HW_TRY(connection.execute(postgres::no_timeouts(connection, postgres::Scope::session)));
   // With row_security off, a policy that would hide rows is an error.
@@ -61,6 +62,7 @@ TaskResult<Snapshot> Snapshot::begin(const std::string& exported, Lsn lsn, const
 
   Snapshot snapshot(std::move(connection), options, gaps, context);
   snapshot.earlier_ = &earlier;
+  snapshot.history_ = &history;
   snapshot.tables_ = std::move(tables);
   snapshot.origin_ = {.time_us = wall_clock_us(), .transaction = begun.integer(0, 0), .lsn = lsn};
   // The snapshot of a new slot sees only commits that the server has decoded, and therefore flushed.
@@ -90,7 +92,8 @@ TaskResult<> Snapshot::start_table(const CapturedTable& captured, std::vector<Re
   HW_ASSIGN(const Attributes attributes, list_attributes(connection_, captured.relation));
   const Relation relation = captured.published(attributes);
   if (relation.columns.empty()) return {};
-  HW_ASSIGN(Table table, describe_table(connection_, relation, attributes, *options_, context_->log()));
+  HW_ASSIGN(Table table, describe_table(connection_, relation, attributes, *options_, context_->log(),
+                                        history_->follow(relation, attributes)));
   std::string source = captured.source();
   if (const auto query = options_->snapshot_queries.find(table.full_name());
       query != options_->snapshot_queries.end()) {

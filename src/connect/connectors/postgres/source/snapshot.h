@@ -8,6 +8,7 @@
 
 #include "connect/connectors/capture/earlier_rows.h"
 #include "connect/connectors/capture/snapshot_marker.h"
+#include "connect/connectors/postgres/source/column_history.h"
 #include "connect/connectors/postgres/source/publication.h"
 
 namespace highwater::connect::postgres_source {
@@ -17,7 +18,8 @@ class Snapshot {
   // `exported` is the snapshot of a new slot; if empty, the present is read. `lsn` is only shown in the events.
   // A table that is altered before it can be locked is a retriable error. The references outlive it.
   static TaskResult<Snapshot> begin(const std::string& exported, Lsn lsn, const capture::EarlierRows& earlier,
-                                    const Options& options, capture::Gaps& gaps, SourceContext& context);
+                                    ColumnHistory& history, const Options& options, capture::Gaps& gaps,
+                                    SourceContext& context);
 
   // Call read() only after it has returned true: until then, a crash of the server could undo commits that it sees.
   TaskResult<bool> is_durable();
@@ -38,6 +40,7 @@ class Snapshot {
   capture::Gaps* gaps_;
   SourceContext* context_;
   const capture::EarlierRows* earlier_ = nullptr;
+  ColumnHistory* history_ = nullptr;
   std::optional<Lsn> unflushed_end_;
   std::vector<CapturedTable> tables_;
   std::size_t next_table_ = 0;

@@ -38,8 +38,8 @@ class ChangeSource final : public CaptureTask {
         context_(context),
         partition_(Json::object({{"server", options_.prefix}})),
         gaps_(context.offset(partition_), options_, context),
-        incremental_(context.offset(partition_), options_, gaps_, context),
-        watch_(incremental_.machine(), options_, gaps_, context) {}
+        incremental_(context.offset(partition_), history_, options_, gaps_, context),
+        watch_(incremental_.machine(), history_, options_, gaps_, context) {}
 
   TaskResult<> start() {
     const Json offset = context_.offset(partition_);
@@ -147,6 +147,7 @@ class ChangeSource final : public CaptureTask {
 
   bool states_boundaries() const override { return options_.streams(); }
   void on_request(std::int64_t number) override { probe_.on_request(number); }
+  void on_reader() override { watch_.on_reader(); }
 
   CaptureProgress progress() const override {
     if (!options_.streams()) return {snapshot_.has_value(), monotonic_ms()};
@@ -154,6 +155,8 @@ class ChangeSource final : public CaptureTask {
                              capture::tables_without_rows(incremental_.queue()), watch_.tables()};
     if (is_at_boundary_ && stream_ && progress.tables) progress.boundary = format_lsn(stream_->position().lsn);
     probe_.add_to(progress);
+    progress.answered = watch_.answered();
+    progress.shapes = watch_.shapes();
     return progress;
   }
   std::vector<cdc::Gap> gaps() const override { return gaps_.unaccepted(); }
@@ -231,7 +234,7 @@ class ChangeSource final : public CaptureTask {
   }
 
   TaskResult<> begin_snapshot(const std::string& exported) {
-    HW_ASSIGN(snapshot_, Snapshot::begin(exported, position_.lsn, earlier_, options_, gaps_, context_));
+    HW_ASSIGN(snapshot_, Snapshot::begin(exported, position_.lsn, earlier_, history_, options_, gaps_, context_));
     return {};
   }
 
@@ -252,7 +255,8 @@ class ChangeSource final : public CaptureTask {
   }
 
   TaskResult<> begin_stream(Replication replication) {
-    HW_ASSIGN(stream_, ChangeStream::start(std::move(replication), position_, incremental_, options_, gaps_, context_));
+    HW_ASSIGN(stream_, ChangeStream::start(std::move(replication), position_, history_, incremental_, options_, gaps_,
+                                           context_));
     polled_at_ = Clock::now();
     probe_.on_new_stream();
     return {};
@@ -269,13 +273,19 @@ class ChangeSource final : public CaptureTask {
   }
 
   TaskResult<> poll_stream(SourceBatch& batch) {
+    const std::string read_table = table_being_read();
     HW_ASSIGN(const bool has_moved, read_stream(batch));
     watch_.on_streamed(stream_->take_streamed());
+    for (const auto& [table, transaction] : stream_->take_reshaped()) watch_.on_reshaped(table, transaction);
     Clock::time_point due = stream_->due();
     capture::SnapshotMachine& machine = incremental_.machine();
     if (batch.ends_transaction) HW_TRY(capture::read_signals(signal_topic_, machine));
     HW_TRY(incremental_.advance(stream_->position().lsn, batch));
+    // Its last rows may have a shape that no check has seen.
+    if (!read_table.empty() && read_table != table_being_read()) watch_.on_reshaped(read_table, 0);
     if (batch.ends_transaction) {
+      probe_.advance([this](Lsn end) { return stream_->position().lsn >= end; });
+      watch_.on_request(probe_.answered());
       if (incremental_.take_check_request()) watch_.request_check();
       // After the chunk, whose rows a truncate event must follow.
       HW_TRY(watch_.advance(stream_->position().lsn, batch.records));
@@ -283,7 +293,6 @@ class ChangeSource final : public CaptureTask {
       HW_TRY(heartbeats_.beat(options_, batch.records, [this] { return open_database(options_, context_); }));
       due = std::min({due, watch_.due(), machine.due(), options_.heartbeat_topic.empty() ? due : heartbeats_.due});
       if (signal_topic_ && signal_topic_->has_more()) due = {};
-      probe_.advance([this](Lsn end) { return stream_->position().lsn >= end; });
       is_at_boundary_ = stream_->is_past_repeats() && !incremental_.is_ahead();
     }
     machine.on_batch(batch.records);
@@ -293,6 +302,11 @@ class ChangeSource final : public CaptureTask {
     if (batch.idle_socket >= 0)
       batch.idle_time = std::max(Milliseconds(0), std::chrono::ceil<Milliseconds>(due - Clock::now()));
     return {};
+  }
+
+  std::string table_being_read() const {
+    const auto& requests = incremental_.queue().requests;
+    return requests.empty() ? "" : requests.front().table;
   }
 
   bool take_changed() {
@@ -324,6 +338,7 @@ class ChangeSource final : public CaptureTask {
   Position position_;    // where the next stream starts
   Position slot_start_;  // where it would after a new snapshot
   capture::Gaps gaps_;
+  ColumnHistory history_;
   IncrementalReader incremental_;
   TableWatch watch_;
   capture::EarlierRows earlier_;

@@ -45,7 +45,9 @@ TaskResult<> StreamTables::follow_labels(StreamTable& table, const Tuple& row) {
   if (!is_outdated) return {};
   HW_TRY(connect());
   HW_ASSIGN(const Attributes attributes, list_attributes(*connection_, table.relation));
-  HW_ASSIGN(table.events, describe_table(*connection_, table.relation, attributes, *options_, context_->log()));
+  HW_ASSIGN(table.events, describe_table(*connection_, table.relation, attributes, *options_, context_->log(),
+                                         history_->follow_streamed(table.relation, attributes)));
+  table.may_be_new = true;
   return {};
 }
 
@@ -58,7 +60,8 @@ TaskResult<> StreamTables::describe(const Relation& relation) {
   if (!options_->captures(relation.schema, relation.name)) return {};
   HW_TRY(connect());
   HW_ASSIGN(const Attributes attributes, list_attributes(*connection_, relation));
-  HW_ASSIGN(table.events, describe_table(*connection_, relation, attributes, *options_, context_->log()));
+  HW_ASSIGN(table.events, describe_table(*connection_, relation, attributes, *options_, context_->log(),
+                                         history_->follow_streamed(relation, attributes)));
   table.has_deferrable_key = relation.has_full_identity && !attributes.empty() && attributes.front().has_deferrable_key;
   return {};
 }

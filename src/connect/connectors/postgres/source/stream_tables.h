@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-#include "connect/connectors/postgres/source/catalog.h"
+#include "connect/connectors/postgres/source/column_history.h"
 
 namespace highwater::connect::postgres_source {
 
@@ -20,12 +20,13 @@ struct StreamTable {
   bool was_altered = false;  // since its last change
   std::int64_t next_loss_report_us = 0;
   std::map<std::size_t, std::set<std::string, std::less<>>> labels = {};  // by cell of an enum: those that were seen
+  bool may_be_new = true;                                                 // its shape, since its last change
 };
 
 class StreamTables {
  public:
-  StreamTables(const Options& options, capture::Gaps& gaps, SourceContext& context)
-      : options_(&options), gaps_(&gaps), context_(&context) {}
+  StreamTables(ColumnHistory& history, const Options& options, capture::Gaps& gaps, SourceContext& context)
+      : history_(&history), options_(&options), gaps_(&gaps), context_(&context) {}
 
   TaskResult<> describe(const Relation& relation);
   // ALTER TYPE does not make the server describe a table again. This does, if the row has a label that the schema
@@ -43,6 +44,7 @@ class StreamTables {
   TaskResult<std::optional<Relation>> rename_as_today(Relation relation);
   TaskResult<> connect();
 
+  ColumnHistory* history_;
   const Options* options_;
   capture::Gaps* gaps_;
   SourceContext* context_;

@@ -105,7 +105,8 @@ const Cell& current_cell(const Tuple& tuple, const Tuple* previous, std::size_t 
 
 Result<Table> Table::create(const std::string& schema, const std::string& name, const std::vector<ColumnInfo>& columns,
                             KeyFormat format, const Options& options, const Logger& log,
-                            std::string_view database_collation, std::span<const capture::ColumnInfo> unpublished) {
+                            std::string_view database_collation, std::span<const capture::ColumnInfo> unpublished,
+                            const cdc::OtherIds& ids) {
   const std::string full_name = schema + "." + name;
   std::vector<CellType> cells;
   std::vector<capture::ColumnInfo> fields;
@@ -124,7 +125,7 @@ Result<Table> Table::create(const std::string& schema, const std::string& name, 
   fields.insert(fields.end(), unpublished.begin(), unpublished.end());
   const Schema block_schema = source_schema();
   HW_ASSIGN(capture::Table events,
-            capture::Table::create(full_name, fields, block_schema, options, log, database_collation));
+            capture::Table::create(full_name, fields, block_schema, options, log, database_collation, ids));
   Value source = capture::source_block(block_schema, "postgresql", options.prefix, options.database);
   source.mutable_items()[schema_field] = Value::string(schema);
   source.mutable_items()[table_field] = Value::string(name);

@@ -56,7 +56,7 @@ class Table {
   static Result<Table> create(const std::string& schema, const std::string& name,
                               const std::vector<ColumnInfo>& columns, KeyFormat format, const Options& options,
                               const Logger& log, std::string_view database_collation = {},
-                              std::span<const capture::ColumnInfo> unpublished = {});
+                              std::span<const capture::ColumnInfo> unpublished = {}, const cdc::OtherIds& ids = {});
 
   const std::string& full_name() const { return events_.full_name(); }
   const capture::Table& events() const { return events_; }

@@ -115,6 +115,8 @@ void TableWatch::load(const Json& offset) {
       known.files = FileState(item.at(14));
       for (const Json& partition : item.at(7).items()) known.partitions.push_back(id_in(partition));
       for (const Json& column : item.at(15).items()) left_out_[known.id].columns.push_back({column.text(), ""});
+      history_.load(item.at(0).text(), item.at(16));
+      known.forms = item.at(17).text();
     }
   }
   newest_id_ = id_in(offset["newest_table_id"]);
@@ -137,11 +139,10 @@ void TableWatch::remember() {
         Json::array({name, known.id, columns.xmin_hash, known.is_published, columns.files, columns.names,
                      columns.labels, std::move(partitions), columns.keys, known.has_events, known.versions.name,
                      known.versions.owner, known.versions.membership, known.versions.route, known.files.to_json()});
-    if (const auto left_out = left_out_.find(known.id);
-        left_out != left_out_.end() && !left_out->second.columns.empty()) {
-      Json& names = facts.push(Json::array());
-      for (const LeftOutColumn& column : left_out->second.columns) names.push(column.name);
-    }
+    const LeftOut* left_out = find_value(left_out_, known.id);
+    facts.push(left_out == nullptr ? Json::array() : json_array(map_items(left_out->columns, &LeftOutColumn::name)));
+    facts.push(history_.to_json(name));
+    facts.push(known.forms);
     const std::string item = facts.dump();
     if (parts.empty() || parts.back().size() + item.size() > max_part_bytes) parts.emplace_back();
     parts.back() += (parts.back().empty() ? "[" : ",") + item;
@@ -179,6 +180,7 @@ TaskResult<> TableWatch::start_over(postgres::Connection& connection, Lsn lsn, c
   // The stream may have shown tables that no check has seen.
   for (const auto& entry : std::exchange(streamed_, {}).all()) gone[entry.first.name].id = entry.first.id;
   ids_.clear();
+  history_.forget_numbers();
   newest_id_ = horizon_ = 0;
   missing_operations_.clear();
   publication_version_.clear();
@@ -224,6 +226,8 @@ TaskResult<> TableWatch::require_altered_since_slot(postgres::Connection& connec
 
 // A replacement that has not begun will follow these changes, so their table and partition do not matter.
 void TableWatch::on_streamed(const StreamedTables::Entries& tables) {
+  // The offset of an event has the ids that it states.
+  if (history_.take_changed()) remember();
   for (const auto& [table, transaction] : tables) {
     const auto found = known_.find(table.name);
     const bool is_same = found != known_.end() && found->second.id == table.id;
@@ -241,6 +245,19 @@ void TableWatch::on_streamed(const StreamedTables::Entries& tables) {
   }
 }
 
+void TableWatch::on_reshaped(const std::string& table, std::uint32_t transaction) {
+  descriptions_.on_sign(table, transaction);
+}
+
+bool TableWatch::has_other_catalog() {
+  const std::optional<CatalogVersion> version = poll_.poll(urgency());
+  if (!version) return false;
+  if (version->digest != checked_digest_ || descriptions_.needs_check()) return true;
+  descriptions_.on_unchanged(version->visibility);
+  answered_ = requested_;
+  return false;
+}
+
 void TableWatch::request_check() {
   owed_checks_ = 2;
   due_ = {};
@@ -250,14 +267,19 @@ void TableWatch::request_check() {
 TaskResult<> TableWatch::advance(Lsn lsn, std::vector<Record>& records) {
   const Clock::time_point began = Clock::now();
   const bool is_early = began < due_;
-  if (is_early && !(awaited_ && lsn >= *awaited_) && !(streamed_.is_full() && !was_full_)) return {};
+  const bool is_owed = (awaited_ && lsn >= *awaited_) || (streamed_.is_full() && !was_full_);
+  if (is_early && !is_owed && !has_other_catalog()) return {};
   awaited_.reset();
   auto connection = open_database(options_, context_);
   TaskResult<> checked;
-  if (connection && connection->execute(short_lock_waits)) checked = run({*connection, lsn, records});
+  if (connection && connection->execute(short_lock_waits))
+    checked = run({.connection = *connection, .streamed = lsn, .records = records, .is_early = is_early});
   remember();
+  // After a crash, a renamed column could not be told from a new one if its earlier name were lost.
+  if (history_.take_changed()) context_.request_commit();
+  poll_.rest_after(began, CatalogPoll::IsComplete{!checked_digest_.empty() && !descriptions_.needs_check()});
   // Neither files that keep changing nor a check that fails may cause one after each transaction.
-  if (is_early) awaited_.reset();
+  if (is_early && is_owed) awaited_.reset();
   owed_checks_ = awaited_ ? std::max(owed_checks_ - 1, 0) : 0;
   was_full_ = streamed_.is_full();
   const Clock::time_point now = Clock::now();
@@ -272,8 +294,10 @@ TaskResult<> TableWatch::advance(Lsn lsn, std::vector<Record>& records) {
 }
 
 TaskResult<> TableWatch::run(Check check) {
-  HW_ASSIGN(const postgres::Rows view, check.connection.query(fmt::format("SELECT {}", Visibility::expression)));
-  const Visibility visibility(view.text(0, 0));
+  checked_digest_.clear();
+  descriptions_.begin_check();
+  HW_ASSIGN(const CatalogVersion version, read_catalog_version(check.connection));
+  const Visibility& visibility = version.visibility;
   if (check.streamed) check.changes = streamed_.visible(visibility);
   HW_ASSIGN(const std::uint32_t newest, postgres_catalog::read_newest_id(check.connection));
   HW_ASSIGN(std::vector<CapturedTable> tables, list_tables(check.connection, options_));
@@ -307,6 +331,20 @@ TaskResult<> TableWatch::run(Check check) {
   unpublished_ = std::move(check.unpublished);
   if (!tables_ || *tables_ != followed) tables_ = std::make_shared<const std::set<std::string>>(std::move(followed));
   show(check);
+  return end_check(check, version);
+}
+
+// A check that waits for the stream is repeated, but only once for a request, since files may keep changing.
+TaskResult<> TableWatch::end_check(const Check& check, const CatalogVersion& version) {
+  if (descriptions_.has_described()) {
+    HW_ASSIGN(const CatalogVersion later, read_catalog_version(check.connection));
+    if (later.digest != version.digest) descriptions_.doubt_described();
+  }
+  descriptions_.end_check(*tables_, version.visibility);
+  history_.forget([&](const std::string& table) { return !known_.contains(table); });
+  if (!check.streamed) return {};
+  if (!check.awaits_stream) checked_digest_ = version.digest;
+  if (std::exchange(has_awaited_stream_, check.awaits_stream) || !check.awaits_stream) answered_ = requested_;
   return {};
 }
 
@@ -378,6 +416,8 @@ TaskResult<> TableWatch::check_table(Check& check, CapturedTable& table, ColumnS
   } else if (found->second.id == table.relation.id) {
     found->second.is_published = found->second.is_published && table.is_published;
   }
+  if (table.is_published || is_expected_in_publication(table, options_))
+    descriptions_.describe(check.connection, table, columns);
   // A lock on one table must not hold up the start. The next check describes it.
   if (const TaskResult<> checked =
           table.is_published ? check_left_out(check, table, columns.xmin_hash) : TaskResult<>();
@@ -393,9 +433,13 @@ TaskResult<> TableWatch::check_table(Check& check, CapturedTable& table, ColumnS
     check.lasting_gaps.push_back(
         {name, "A partition of " + name + " is a foreign table, so its changes are not captured"});
   Known& known = known_[name];
-  if (known.id != table.relation.id) return {};
+  if (known.id != table.relation.id) {
+    descriptions_.doubt(name);
+    return {};
+  }
   HW_ASSIGN(const bool is_settled, follow_files(check, table, known, columns));
   check.awaits_stream = check.awaits_stream || !is_settled;
+  if (!is_settled && known.columns.xmin_hash != columns.xmin_hash) descriptions_.doubt(name);
   return is_settled ? follow_columns(check.connection, table, std::move(columns)) : TaskResult<>();
 }
 
@@ -471,7 +515,8 @@ TaskResult<> TableWatch::check_unpublished(Check& check, CapturedTable& table) {
     HW_ASSIGN(const bool is_used, has_rows(check.connection, table));
     if (!is_used) return {};
   }
-  const int checks = check.unpublished[id] = std::min(unpublished_[id], max_unpublished_checks) + 1;
+  const int checks = check.unpublished[id] =
+      std::min(unpublished_[id], max_unpublished_checks) + (check.is_early ? 0 : 1);
   const std::string problem = describe_unpublished(table, options_);
   if (checks > max_unpublished_checks && options_.lists_by_name(name) && options_.needs_complete(name))
     return gaps_.report(name, problem);
@@ -610,11 +655,17 @@ TaskResult<bool> TableWatch::follow_files(Check& check, const CapturedTable& tab
 
 TaskResult<> TableWatch::follow_columns(postgres::Connection& connection, const CapturedTable& table,
                                         ColumnState state) {
-  Known& known = known_[full_name(table.relation)];
+  const std::string name = full_name(table.relation);
+  Known& known = known_[name];
   ColumnState next = known.columns;
-  const ColumnChange change = advance_columns(next, std::move(state));
+  ColumnChange change = advance_columns(next, std::move(state));
+  std::string forms = table.is_published ? descriptions_.forms_of(name) : "";
+  // Each event has its own schema, so other forms are no gap.
+  if (options_.is_copy && options_.policy_for(name).altered != capture::TablePolicy::Altered::unlisted)
+    change = std::max(change, compare_forms(known.forms, forms));
   if (change != ColumnChange::none && table.is_published) HW_TRY(on_altered(connection, table, change));
   known.columns = std::move(next);
+  if (!forms.empty()) known.forms = std::move(forms);
   return {};
 }
 

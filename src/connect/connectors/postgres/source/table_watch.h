@@ -4,6 +4,7 @@
 // rewritten. capture::decide() says what follows from each.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <functional>
 #include <map>
@@ -15,7 +16,9 @@
 
 #include "connect/connectors/capture/earlier_rows.h"
 #include "connect/connectors/capture/stored_filters.h"
+#include "connect/connectors/postgres/source/catalog_poll.h"
 #include "connect/connectors/postgres/source/column_state.h"
+#include "connect/connectors/postgres/source/descriptions.h"
 #include "connect/connectors/postgres/source/incremental_reader.h"
 #include "connect/connectors/postgres/source/left_out_columns.h"
 #include "connect/connectors/postgres/source/streamed_tables.h"
@@ -25,8 +28,9 @@ namespace highwater::connect::postgres_source {
 class TableWatch {
  public:
   // The references outlive it.
-  TableWatch(capture::SnapshotMachine& incremental, const Options& options, capture::Gaps& gaps, SourceContext& context)
-      : incremental_(incremental), options_(options), gaps_(gaps), context_(context) {}
+  TableWatch(capture::SnapshotMachine& incremental, ColumnHistory& history, const Options& options, capture::Gaps& gaps,
+             SourceContext& context)
+      : incremental_(incremental), history_(history), options_(options), gaps_(gaps), context_(context) {}
 
   using OffsetOf = std::function<Json(const Json& partition)>;
   // Whether the check that wrote the offset saw the published table as it is now. Otherwise the next check may find
@@ -45,11 +49,18 @@ class TableWatch {
   TaskResult<> require_altered_since_slot(postgres::Connection& connection);
   // After each read of the stream.
   void on_streamed(const StreamedTables::Entries& tables);
+  // See Descriptions::on_sign().
+  void on_reshaped(const std::string& table, std::uint32_t transaction);
   // Between transactions, when those before `lsn` are delivered. Appends truncate events.
   TaskResult<> advance(Lsn lsn, std::vector<Record>& records);
   // Those whose changes the stream has. Null before start().
   const TableNames& tables() const { return tables_; }
-  Clock::time_point due() const { return due_; }
+  const TableShapes& shapes() const { return descriptions_.shapes(); }
+  Clock::time_point due() const { return std::min(due_, poll_.due(urgency())); }
+  // See CaptureTask. A request is answered once the catalog has been looked at after this call.
+  void on_reader() { poll_.enable(); }
+  void on_request(std::int64_t number) { requested_ = number; }
+  std::int64_t answered() const { return answered_; }
   // The next advance() checks the catalog. If that check waits for the stream, one more is owed.
   void request_check();
   bool owes_check() const { return owed_checks_ > 0; }
@@ -70,6 +81,7 @@ class TableWatch {
     FileState files = {};
     // While new files wait for the stream: the end of the log when they were seen, and the sum of their numbers.
     std::pair<Lsn, std::int64_t> new_files = {};
+    std::string forms = {};  // see read_forms()
   };
   struct LeftOut {
     std::int64_t xmin_hash = 0;  // the columns and their published ones, when they were described
@@ -90,9 +102,15 @@ class TableWatch {
     FileState::Blank blank = {};
     bool awaits_stream = false;
     std::optional<capture::EarlierEvents> earlier_events = {};  // once they were needed
+    bool is_early = false;                                      // before its time
   };
 
+  CatalogPoll::Urgent urgency() const {
+    return CatalogPoll::Urgent{requested_ > answered_ || descriptions_.has_doubts()};
+  }
+  bool has_other_catalog();
   TaskResult<> run(Check check);
+  TaskResult<> end_check(const Check& check, const CatalogVersion& version);
   TaskResult<> check_table(Check& check, CapturedTable& table, ColumnState columns);
   TaskResult<> check_operations(Check& check, std::span<const CapturedTable> tables);
   TaskResult<> check_unpublished(Check& check, CapturedTable& table);
@@ -120,6 +138,7 @@ class TableWatch {
   void remember();
 
   capture::SnapshotMachine& incremental_;
+  ColumnHistory& history_;
   const Options& options_;
   capture::Gaps& gaps_;
   SourceContext& context_;
@@ -145,6 +164,11 @@ class TableWatch {
   Clock::duration pause_ = {};  // after the last check
   Clock::time_point due_;
   int owed_checks_ = 0;
+  Descriptions descriptions_{history_, options_};
+  CatalogPoll poll_{options_, context_};
+  std::string checked_digest_;       // of the catalog; empty if the last check has left something to the next
+  bool has_awaited_stream_ = false;  // the last check
+  std::int64_t requested_ = 0, answered_ = 0;
 };
 
 }  // namespace highwater::connect::postgres_source
