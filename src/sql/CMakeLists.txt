@@ -15,7 +15,7 @@ highwater_module(sql/formats DEPS common/foundation/json serde/cdc serde/datetim
 highwater_module(sql/plan COLD DEPS sql/catalog sql/expression sql/functions sql/syntax sql/types)
 highwater_module(sql/execution
   DEPS client/internal common/foundation/crypto common/foundation/json serde/cdc serde/datetime sql/catalog sql/expression sql/formats
-    sql/plan sql/syntax sql/types streams/operators
+    sql/plan sql/syntax sql/types streams/operators streams/state
   LIBRARIES PkgConfig::XXHASH)
 highwater_module(sql/engine COLD DEPS common/foundation/crypto serde/cdc sql/catalog sql/execution sql/expression sql/formats sql/plan
   sql/syntax sql/types)
@@ -32,7 +32,7 @@ highwater_module(sql/runtime
     common/protocol/api serde/cdc serde/datetime service/host service/topic_log sql/catalog sql/engine sql/execution sql/formats sql/migration sql/plan sql/pull sql/syntax sql/types
     streams/cuts streams/driver streams/operators streams/runtime streams/state
   COLD_FILES answer_watch capture_.* catch_up cluster command_.* cut_use persistent_queries processing_guarantee query_faults query_properties query_supervisor replacements row_writes server_group
-    settings source_routes spill_file staged_rows table_follower)
+    rows_topic settings source_routes spill_file staged_rows table_follower)
 highwater_module(sql/server COLD
   DEPS toolkit/usage/admin toolkit/usage/map
     common/foundation/crypto common/foundation/json common/foundation/metrics common/http common/http/server common/io/linux

@@ -13,6 +13,7 @@
 #include "sql/engine/function_definition.h"
 #include "sql/engine/lookups.h"
 #include "sql/engine/rebuild.h"
+#include "sql/engine/shared_tables.h"
 #include "sql/engine/source_rules.h"
 #include "sql/engine/with_clause.h"
 #include "sql/execution/topology.h"
@@ -52,9 +53,9 @@ bool defines_source(const Statement& statement) {
          (statement.kind == StatementKind::alter_source && !sets_error_rule(statement));
 }
 
-bool starts_query(const Statement& statement) {
+bool starts_query(const Statement& statement, const Command& command) {
   if (statement.kind == StatementKind::create_view) return false;
-  return statement.query || (statement.read_only && statement.source_kind == SourceKind::table);
+  return statement.query || command.shares_rows || (statement.read_only && statement.source_kind == SourceKind::table);
 }
 
 void make_replacing(Statement& statement) {
@@ -160,6 +161,7 @@ Json Command::to_json() const {
   if (rebuilds) json.add("rebuilds", true);
   if (renews) json.add("renews", true);
   if (follows_tables) json.add("followsTables", true);
+  if (shares_rows) json.add("sharesRows", true);
   if (stage) json.add("stage", stage == QueryStage::live ? "live" : "publishing");
   return json;
 }
@@ -176,7 +178,8 @@ SqlResult<Command> Command::from_json(const Json& json) {
                   .changes_owner = json["changesOwner"] == Json(true),
                   .rebuilds = json["rebuilds"] == Json(true),
                   .renews = json["renews"] == Json(true),
-                  .follows_tables = json["followsTables"] == Json(true)};
+                  .follows_tables = json["followsTables"] == Json(true),
+                  .shares_rows = json["sharesRows"] == Json(true)};
   for (const auto& [name, fact] : layout_facts)
     command.layout.*fact = std::ranges::count(json["layout"].items(), Json(name)) > 0;
   if (json.contains("stage"))
@@ -262,7 +265,7 @@ SqlResult<std::string> Engine::choose_query_id(const Statement& statement) const
   std::string name = upper_case(statement.name.substr(0, max_query_id_bytes));
   std::erase_if(name, [](char c) { return !is_id_character(c); });
   const char* prefix = statement.source_kind == SourceKind::table ? "CTAS" : "CSAS";
-  return fmt::format("{}_{}_{}", statement.read_only ? "CST" : prefix, name, applied_);
+  return fmt::format("{}_{}_{}", statement.query ? prefix : "CST", name, applied_);
 }
 
 SqlResult<PartitionCounts> changed_partitions(const Query& query, const Catalog& catalog, Environment& environment) {
@@ -281,7 +284,7 @@ SqlResult<PartitionCounts> changed_partitions(const Query& query, const Catalog&
 // A replacement keeps the counts by which the query's repartition topics were created.
 SqlResult<PartitionCounts> Engine::choose_partitions(const Statement& statement, const Command& command,
                                                      Environment& environment) const {
-  if (!statement.query || !starts_query(statement)) return PartitionCounts();
+  if (!statement.query || !starts_query(statement, command)) return PartitionCounts();
   const PersistentQuery* running = statement.or_replace ? query_of(statement.name) : nullptr;
   if (const auto named = queries_.find(command.query_id); named != queries_.end()) running = &named->second;
   if (running == nullptr || command.rebuilds)
@@ -333,12 +336,13 @@ SqlResult<Command> Engine::complete(Command command, const Statement& parsed, En
   if (statement.or_replace && property_or(properties, "ksql.create.or.replace.enabled", "") == "false")
     return invalid("ksql.create.or.replace.enabled is false.", statement.position);
   if (defines_source(statement) && statement.conditional && catalog_.has_relation(statement.name)) return command;
+  command.shares_rows = may_share_rows(statement, *this, environment);
   HW_ASSIGN(command.partitions, choose_partitions(statement, command, environment));
-  if (starts_query(statement) && command.query_id.empty()) {
+  if (starts_query(statement, command) && command.query_id.empty()) {
     HW_ASSIGN(command.query_id, choose_query_id(statement));
     if (!queries_.contains(command.query_id)) HW_TRY(check_query_limit(queries_.size() + 1, properties));
   }
-  if (command.renews && statement.read_only) {
+  if (command.renews && !statement.query) {
     // Inferred columns stay as they are.
     const auto source = std::make_shared<Source>(*described_source(statement.name));
     HW_ASSIGN(const auto settings, environment.describe_topic(source->topic));
@@ -379,7 +383,7 @@ SqlResult<void> Engine::describe_new_state(const Plan& plan, Environment& enviro
                                            Command& command) const {
   const auto is_result = [this](const std::string& topic) {
     return std::ranges::any_of(queries_, [&](const auto& entry) {
-      return !entry.second.target->read_only && entry.second.target->topic == topic;
+      return entry.second.kind != PersistentQuery::Kind::source_table && entry.second.target->topic == topic;
     });
   };
   HW_TRY(check_shared_results(plan, is_result));
@@ -507,14 +511,17 @@ SqlResult<Applied> Engine::define_source(const Statement& statement, const Comma
   const auto source = std::make_shared<Source>(*command.source);
   source->statement = alters && existing ? existing->statement + "\n" + statement.text : statement.text;
   if (existing && command.renews) source->skips_errors = existing->skips_errors;
+  if (existing && command.renews && !statement.query) source->statement = latest_source(statement.name)->statement;
   HW_TRY(check_source(*source));
   if (existing) HW_TRY(check_replacement(*existing, *source, command.follows_tables));
   if (existing && existing->is_view) HW_TRY(check_readers(*source));
   source->disorder = existing ? existing->disorder : 0;
   source->order = existing ? existing->order : RowOrder::by_time;
   Applied applied{kind_word(source->kind) + (alters ? " " + source->name + " altered." : " created")};
-  if (starts_query(statement)) {
+  if (starts_query(statement, command)) {
+    const std::string message = applied.message;
     HW_ASSIGN(applied, start_query(statement, command, source));
+    if (!statement.query && !statement.read_only) applied.message = message;
     const Plan& plan = *queries_.at(command.query_id).latest().plan;
     source->window_lifetime = plan.window_lifetime;
     const ResultTiming timing = result_timing(plan);
@@ -525,8 +532,8 @@ SqlResult<Applied> Engine::define_source(const Statement& statement, const Comma
     if (existing)
       std::erase_if(source->time_columns,
                     [&](const std::string& name) { return !existing->time_columns.contains(name); });
-    source->skips_versions =
-        lacks_versions(plan) || (existing && existing->skips_versions) || (command.rebuilds && source->derived);
+    source->skips_versions = (lacks_versions(plan) && plan.published_as.empty()) ||
+                             (existing && existing->skips_versions) || (command.rebuilds && source->derived);
   } else if (const PersistentQuery* writer = query_of(source->name)) {
     return invalid(fmt::format("Query {} defines this source. Use CREATE OR REPLACE ... AS SELECT.", writer->id));
   }
@@ -577,13 +584,18 @@ SqlResult<Applied> Engine::start_query(const Statement& statement, const Command
     HW_ASSIGN(query.plan, plan_source_table(target, command.properties, layout_for(command)));
     HW_ASSIGN(query.plan, with_lookups(*query.plan, command));
   }
+  const auto running = queries_.find(query.id);
+  HW_TRY(
+      share_rows(query, running != queries_.end() && !command.rebuilds ? &running->second : nullptr, command, *this));
+  // A renewal repeats the statement.
+  if (statement.kind == StatementKind::alter_source && running != queries_.end())
+    query.statement = running->second.latest().statement;
   Applied applied{.message = "Created query with ID " + command.query_id, .warnings = query.plan->warnings()};
   for (std::string& warning : captured_input_warnings(*query.plan)) applied.warnings.push_back(std::move(warning));
   for (const std::string& topic : command.expired)
     applied.warnings.push_back(
         fmt::format("{} does not include the records that expired or were removed from topic '{}'.",
                     quote_identifier(target->name), topic));
-  const auto running = queries_.find(query.id);
   if (running == queries_.end() && command.rebuilds) return invalid(fmt::format("Unknown query id {}.", query.id));
   if (running != queries_.end() && !command.rebuilds) {
     if (!statement.or_replace) return invalid(fmt::format("A query with the id {} already exists.", query.id));

@@ -68,6 +68,7 @@ struct Command {
   std::optional<QueryStage> stage;  // instead of a statement: the replacement of `query_id` enters this stage
   Properties routes;                // instead of a statement: the latest plan of `query_id` gains these
   std::set<std::string> expired;    // topics that no longer have all records that a table's new state needs
+  bool shares_rows = false;         // a captured table publishes its rows, or a view may read those
 
   static Command advancing(std::string query_id, QueryStage stage) {
     return {.query_id = std::move(query_id), .stage = stage};

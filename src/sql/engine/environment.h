@@ -43,6 +43,8 @@ class Environment {
   }
   // Whether every key will always be in the partition that Java's partitioner gives it. No real cluster promises that.
   virtual bool places_keys_like_java() const { return false; }
+  // Whether queries can have internal topics in common; see engine/shared_tables.h.
+  virtual bool shares_rows() const { return false; }
   // By how much the event times of a source's records precede their timestamps; 0 if that is unknown.
   virtual std::int64_t event_time_delay_ms(const Source&) { return 0; }
   // What the source of a captured table states about it, or null.

@@ -89,7 +89,7 @@ class LookupChooser {
     const SourcePtr table = written_table(read, engine_.catalog());
     const VersionGap gap = gap_of(*table);
     if (gap == VersionGap::none || (gap != VersionGap::merged && accepts_gaps_)) return {};
-    if (gap == VersionGap::skipped && is_persistent_) {
+    if (gap == VersionGap::skipped && is_persistent_ && !comes_from_shared_rows(*table)) {
       if (std::set<std::string> seen; !has_input(table->topic, seen)) {
         modes.emplace(table->name, LookupMode::complete);
         return {};
@@ -121,6 +121,21 @@ class LookupChooser {
   }
 
  private:
+  // Those never have all versions.
+  bool comes_from_shared_rows(const Source& table) const {
+    std::vector<const Source*> pending{&table};
+    for (std::set<std::string> seen; !pending.empty();) {
+      const Source& next = *pending.back();
+      pending.pop_back();
+      const PersistentQuery* writer =
+          next.derived && seen.insert(next.name).second ? engine_.query_of(next.name) : nullptr;
+      if (writer == nullptr) continue;
+      if (!writer->plan->shared_rows.empty()) return true;
+      for (const SourcePtr& input : tables_read_by(*writer->plan, TableReads::others)) pending.push_back(input.get());
+    }
+    return false;
+  }
+
   // What cannot be described counts as empty.
   TopicExtent extent_of(const std::string& topic, std::int64_t age_ms) {
     return environment_.describe_extent(topic, age_ms).value_or(std::nullopt).value_or(TopicExtent());
@@ -155,7 +170,7 @@ class LookupChooser {
     if (!seen.insert(topic).second) return false;
     if (seen.size() == 1 && has_records(Plan(), topic)) return true;
     for (const auto& [id, query] : engine_.queries()) {
-      if (query.target->topic != topic || query.target->read_only) continue;
+      if (query.target->topic != topic || query.kind == PersistentQuery::Kind::source_table) continue;
       for (const auto& [source, reader] : source_reads(*query.plan))
         if (has_records(*reader, source->topic) || has_input(source->topic, seen)) return true;
     }
@@ -247,7 +262,7 @@ SqlResult<void> add_recomputed_tables(Plan& plan, const LookupModes& modes, cons
     if (mode != LookupMode::recomputed) continue;
     const PersistentQuery* writer = engine.query_of(name);
     if (writer == nullptr) return invalid(fmt::format("No query defines {}.", quote_identifier(name)));
-    add_recomputed(plan, name, {writer->target, writer->plan});
+    add_recomputed(plan, name, {writer->target, writer->plan->of_events ? writer->plan->of_events : writer->plan});
   }
   return {};
 }

@@ -6,6 +6,7 @@
 #include <set>
 
 #include "sql/engine/compatibility.h"
+#include "sql/engine/shared_tables.h"
 #include "sql/syntax/lexer.h"
 #include "sql/syntax/parser.h"
 #include "sql/types/array_text.h"
@@ -108,6 +109,7 @@ SqlResult<std::string> choose_rebuild_starts(const PersistentQuery& running, con
   std::string lost;
   std::set<std::string> seen;
   for (const AliasedSource& read : plan.analysis.sources) {
+    if (plan.shared_rows.contains(read.source->name)) continue;
     const std::string& topic = read.source->topic;
     HW_ASSIGN(const auto extent, environment.describe_extent(topic, 0));
     HW_ASSIGN(const auto settings, environment.describe_topic(topic));
@@ -339,6 +341,7 @@ SqlResult<Command> Engine::choose_replacement(Command command, const Statement& 
   };
   Command rebuilding = command;
   rebuilding.rebuilds = true;
+  if (redefines_shared_table(statement, *this)) return complete(std::move(rebuilding), statement, environment, effects);
   const bool defines_table = statement.kind == StatementKind::create_as_select || statement.read_only;
   if (defines_table && prefers_rebuild(statement)) {
     SqlResult<Command> rebuilt = complete(rebuilding, statement, environment, effects);
@@ -366,12 +369,12 @@ SqlResult<void> Engine::check_rebuild(const Plan& plan, Environment& environment
 SqlResult<void> Engine::check_history(const Plan& plan, Environment& environment, Command& command) const {
   const SourcePtr& target = command.source;
   if (!target || target->kind != SourceKind::table) return {};
-  if (!target->read_only && property_or(command.properties, offset_reset_property, "") == "latest") return {};
+  if (target->derived && property_or(command.properties, offset_reset_property, "") == "latest") return {};
   const auto ended = ended_views_.find(target->name);
   for (const AliasedSource& read : plan.analysis.sources) {
     const Source& source = *read.source;
     const bool was_read = ended != ended_views_.end() && ended->second.plan->reads(source.name);
-    if (!was_read && source.kind != SourceKind::table) continue;
+    if ((!was_read && source.kind != SourceKind::table) || plan.shared_rows.contains(source.name)) continue;
     // The check of the user's rights reports a denial.
     const auto settings = environment.describe_topic(source.topic);
     if (!settings && settings.error().kind != ErrorKind::denied) return std::unexpected(settings.error());
@@ -416,7 +419,8 @@ SqlResult<Applied> Engine::advance(const Command& command) {
     const auto plan = std::make_shared<Plan>(*next.plan);
     plan->is_looked_up = query.plan->is_looked_up;
     next.plan = plan;
-    next.stage = next.kind == PersistentQuery::Kind::source_table ? QueryStage::live : QueryStage::publishing;
+    const bool has_sink = next.kind != PersistentQuery::Kind::source_table || !plan->published_as.empty();
+    next.stage = has_sink ? QueryStage::publishing : QueryStage::live;
     next.predecessor = query.sequence;
     next.paused = query.paused;
     next.resumes = query.resumes;

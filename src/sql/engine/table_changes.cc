@@ -3,6 +3,7 @@
 
 #include "sql/engine/captured_types.h"
 #include "sql/engine/engine.h"
+#include "sql/engine/shared_tables.h"
 #include "sql/engine/source_rules.h"
 
 namespace highwater::sql {
@@ -62,7 +63,11 @@ TableChange Engine::find_change(const PersistentQuery& query) const {
   TableChange worst;
   for (const auto& [alias, read] : query.plan->analysis.sources) {
     const SourcePtr current = read->has_envelope || read->is_view ? present_form_of(*read) : nullptr;
-    if (!current || current == read || (read->has_envelope && current->described.empty())) continue;
+    if (!current || current == read) continue;
+    if (std::string column = find_other_form(*query.plan, *current);
+        !column.empty() && worst.kind < TableChange::Kind::converted)
+      worst = {TableChange::Kind::converted, read->name, std::move(column)};
+    if (read->has_envelope && current->described.empty()) continue;
     if (TableChange change = find_table_change(*query.plan, *read, *current);
         change.kind > worst.kind && has_captured_input(*current))
       worst = std::move(change);

@@ -153,6 +153,7 @@ class TableCopy {
         log_(log),
         failed_rows_(failed) {
     state_.open({});
+    if (table.shared) shared_.emplace(context_, *table.source, *table.shared, state_);
     truncate_ = load("t");
     std::string_view affected = state_.get("n");
     affected_rows_ = take_number(affected);
@@ -175,17 +176,15 @@ class TableCopy {
     append_row(name, RowChange::of(event).key);
     if (change.operation == cdc::Operation::remove) return remove(name, change, event.timestamp);
     if (!change.key_change.is_null()) take_moved_row(name, change);
-    if (const auto stored = has_unavailable(change.data) ? load(name) : std::nullopt)
+    if (const auto stored = has_unavailable(change.data) ? load_row(name) : std::nullopt)
       change.data = with_earlier_values(change.data, stored->data);
     write(name, &change, event.timestamp);
   }
 
   void report(const CapturedChange& change, ProcessingError::Span span) const {
-    const std::string_view problem =
-        !change.problem.is_null() && !change.problem.as_string().empty()
-            ? change.problem.as_string()
-            : "An update event omits a large value that did not change; the column is unknown until the "
-              "query reads an event that contains the value";
+    const std::string_view problem = !change.problem.is_null() && !change.problem.as_string().empty()
+                                         ? change.problem.as_string()
+                                         : omitted_value_text;
     const std::string& topic = table_.source->topic;
     const std::string place = input_place(topic, change.partition, change.offset);
     log_({.text = std::string(problem) + place, .topic = topic, .is_of_value = true, .span = span, .place = place});
@@ -220,7 +219,39 @@ class TableCopy {
     state_.put(name, bytes_);
   }
 
+  static std::string_view key_in(std::string_view name) {
+    name.remove_prefix(1);
+    return take_text(name);
+  }
+  // Without the data.
+  CapturedChange origin_of(const Row& row) const {
+    return {.operation = cdc::Operation::upsert,
+            .topic_id = row[table_.width],
+            .partition = row[table_.width + 1].as_int(),
+            .offset = row[table_.width + 2].as_int()};
+  }
+
+  std::optional<CapturedChange> load_row(std::string_view name) {
+    if (!shared_) return load(name);
+    if (!shared_->load(key_in(name), stored_)) return std::nullopt;
+    CapturedChange change = origin_of(stored_);
+    stored_.resize(table_.width);
+    change.data = Value::structure(stored_);
+    return change;
+  }
+
+  // The readers of a column report its failed values.
+  void write_shared(SharedRowStore& rows, std::string_view name, const CapturedChange* change, std::int64_t timestamp) {
+    if (change == nullptr) return rows.put(key_in(name), nullptr, timestamp);
+    row_.assign(change->data.items().begin(), change->data.items().end());
+    for (std::size_t i = 0; !change->problem.is_null() && i < row_.size(); ++i)
+      if (table_.source->columns[i].role == ColumnRole::value) row_[i] = failed_value(change->problem.as_string());
+    row_.insert(row_.end(), {change->topic_id, Value::int64(change->partition), Value::int64(change->offset)});
+    rows.put(key_in(name), &row_, timestamp);
+  }
+
   void write(std::string_view name, CapturedChange* change, std::int64_t timestamp) {
+    if (shared_) return write_shared(*shared_, name, change, timestamp);
     count_errors(name, change);
     save(name, change);
     // The earlier version stays. Deletions would empty a sink's table as soon as the database renames a column.
@@ -250,14 +281,14 @@ class TableCopy {
   }
 
   void remove(const std::string& name, const CapturedChange& change, std::int64_t timestamp) {
-    const std::optional<CapturedChange> stored = load(name);
+    const std::optional<CapturedChange> stored = change.key_change.is_null() ? std::nullopt : load_row(name);
     // Also without a stored row: the client of a push query may know it.
     write(name, nullptr, timestamp);
     if (change.key_change.is_null()) return;
     const std::string new_name(state_.get(link_name('c', change)));
     if (new_name.empty()) return save(link_name('d', change), stored ? &*stored : &change);
     save(link_name('c', change), nullptr);
-    std::optional<CapturedChange> created = load(new_name);
+    std::optional<CapturedChange> created = load_row(new_name);
     if (!stored || !created || !has_unavailable(created->data)) return;
     created->data = with_earlier_values(created->data, stored->data);
     write(new_name, &*created, timestamp);
@@ -298,22 +329,30 @@ class TableCopy {
     std::string_view progress = state_.get("s");
     const std::int64_t timestamp = take_number(progress);
     const CapturedChange last = truncate_.value_or(CapturedChange());
+    const auto is_removed = [&](const CapturedChange& row) {
+      return last.data.is_null() || row.topic_id != last.topic_id || last.covers(row);
+    };
     bool is_done = true;
-    state_.scan(std::string(progress), [&](std::string_view name, std::string_view value) {
+    const auto visit = [&](std::string_view name, std::string_view value) {
       is_done = context_.task().may_continue();
-      const CapturedChange row = decode(value).value_or(CapturedChange());
       if (!is_done) {
         save_sweep(timestamp, name);
-      } else if (last.data.is_null() || row.topic_id != last.topic_id || last.covers(row)) {
+      } else if (is_removed(decode(value).value_or(CapturedChange()))) {
         write(std::string(name), nullptr, timestamp);
       }
       return is_done;
-    });
+    };
+    if (shared_) {
+      is_done = shared_->remove_rows([&](const Row& row) { return is_removed(origin_of(row)); }, timestamp);
+    } else {
+      state_.scan(std::string(progress), visit);
+    }
     if (!is_done) return false;
     state_.put("s", {});
     if (!table_.faults || last.data.is_null()) return true;
     cdc::Replacement replacement{{std::string(last.topic_id.as_string()), {}}, timestamp};
     for (const Value& offset : last.data.items()) replacement.ends.offsets.push_back(offset.as_int());
+    if (shared_) shared_->publish(replacement);
     table_.faults->report_replacement(table_.source->topic, std::move(replacement));
     return true;
   }
@@ -321,6 +360,7 @@ class TableCopy {
   TaskContext& context_;
   KeyedState state_;
   CapturedTable table_;
+  std::optional<SharedRowStore> shared_;  // has the rows instead of state_
   std::size_t key_width_;
   ProcessingLog log_;
   FailedRows failed_rows_;
@@ -336,11 +376,21 @@ streams::NodeId add_captured_table(const CapturedTable& table, streams::NodeId e
   streams::Graph& graph = context.graph;
   const Source& source = *table.source;
   streams::NodeId node = add_operator<ChangeReader>(graph, events, "", table, context.log);
-  // Also from a single partition, since the topic may get more.
-  node = graph.repartition(
-      node, table.name + "-events",
-      {internal_codec(source.columns_of(RecordPart::key).size()), internal_codec(CapturedChange::width)}, 1);
-  graph.require_order(node);
+  const CodecPtr keys = internal_codec(source.columns_of(RecordPart::key).size());
+  if (!table.has_one_partition) {
+    node = graph.repartition(node, table.name + "-events", {keys, internal_codec(CapturedChange::width)}, 1);
+    graph.require_order(node);
+  }
+  if (table.shared) {
+    const auto create = [table, log = context.log](streams::ProcessorContext& processor) {
+      return [copy = std::make_shared<TableCopy>(processor, table, log, FailedRows::kept)](const Event& event) {
+        copy->process(event);
+      };
+    };
+    const streams::StoreSpec rows{std::string(shared_store_name),
+                                  {keys, internal_codec(table.width + row_origin_width)}};
+    return graph.process(node, create, {KeyedState::spec(table.name), rows});
+  }
   node = add_operator<TableCopy>(graph, node, table.name, table, context.log, context.failed_rows);
   return source.partitions == 1 ? node : graph.repartition(node, table.name + "-rows", table.format, source.partitions);
 }

@@ -3,9 +3,12 @@
 #pragma once
 
 #include <memory>
+#include <optional>
 #include <string>
+#include <vector>
 
 #include "sql/execution/relational_operators.h"
+#include "sql/execution/shared_rows.h"
 
 namespace highwater::sql {
 
@@ -18,6 +21,9 @@ struct CapturedTable {
   std::size_t width = 0;                // of that row
   streams::Format format;               // of the updates, on their way back to the source's number of partitions
   std::shared_ptr<FaultLedger> faults;  // may be null
+  // Set for the table's own query. The rows then have all columns, and the result is that of a SharedRowStore.
+  std::optional<std::vector<GeneratedColumn>> shared = {};
+  bool has_one_partition = false;  // so the events need no repartition
 };
 
 // `events` is a source with change_event_format().

@@ -7,6 +7,7 @@
 #include <concepts>
 
 #include "sql/execution/combined_changes.h"
+#include "sql/execution/shared_rows.h"
 #include "sql/execution/step_builder.h"
 #include "sql/execution/task_steps.h"
 #include "sql/execution/topic_steps.h"
@@ -60,6 +61,13 @@ class RelationalBuilder final : public StepBuilder {
   // CREATE OR REPLACE has changed what the query makes of its final_group(), or else of its source's rows.
   bool repeats_changes() const { return plan_.revision > 0 && part_.use == ResultUse::written; }
 
+  const ReadStep* shared_read_before(const Step& step) const {
+    const Step* input = &plan_.steps[step.inputs[0]];
+    if (is_any<RepartitionStep>(*input)) input = &plan_.steps[input->inputs[0]];
+    const auto* read = std::get_if<ReadStep>(&input->operation);
+    return read != nullptr && plan_.shared_rows.contains(read->source->name) ? read : nullptr;
+  }
+
   bool is_revised() const { return repeats_changes() && part_.index() > final_group(plan_).value_or(0); }
 
   // The stream of a lookup waits for the table's delay anyway, so sorting adds no latency there.
@@ -89,6 +97,10 @@ class RelationalBuilder final : public StepBuilder {
 
   StepOutput add(const ChangesStep& changes, const Step& step) const {
     const NodeId input = rows(step).node;
+    if (const ReadStep* read = shared_read_before(step)) {
+      const std::uint64_t revision = repeats_changes() && !final_group(plan_) ? plan_.revision : 0;
+      return {add_shared_read({*read, changes.store, revision, part_.shared.context.faults}, input, operators())};
+    }
     streams::StoreSpec store{changes.store, part_.stored_format(step)};
     if (changes.lifetime) store.retention = Milliseconds(*changes.lifetime) + graph_.disorder(input);
     store.is_final = part_.order().need == OrderNeed::none;

@@ -262,7 +262,7 @@ NodeId add_rowtime(const StepInput& input, const OperatorContext& context) {
 NodeId add_exchange(const ExchangeStep& step, const StepInput& input, const OperatorContext& context) {
   streams::Graph& graph = context.graph;
   NodeId node = transform_rows(graph, input.node, row_exchanger(step, input.changes, context.log, context.failed_rows));
-  if (input.changes && context.may_combine && !step.topic.empty())
+  if (input.changes && context.may_combine && (!step.topic.empty() || step.combines))
     node = add_change_combiner({node, step.key.size(), step.columns.size(), true}, graph);
   if (input.changes) return step.topic.empty() ? node : repartition_changes(graph, node, step);
   const streams::Format format{internal_codec(step.key.size()), internal_codec(step.columns.size())};

@@ -336,8 +336,9 @@ NodeId add_initial_event(const GroupStep& step, NodeId input, const void* value,
     const auto is_missing = [&](std::size_t index) {
       return task.store(index).definition().name == name && task.store(index).find(key, {}) == nullptr;
     };
-    HW_CHECK(topic < task.plan().graph.topics.size());
-    if (task.host().partition_of(topic, key) == context.partition() &&
+    // Without that topic, the query has one task.
+    const bool is_alone = topic == task.plan().graph.topics.size();
+    if ((is_alone || task.host().partition_of(topic, key) == context.partition()) &&
         std::ranges::any_of(task.subtopology().stores, is_missing)) {
       context.defer(streams::TaskContext::Priority::before_parents, [&context, value] {
         const Row empty;

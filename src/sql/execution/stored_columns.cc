@@ -4,6 +4,7 @@
 #include <string_view>
 #include <utility>
 
+#include "sql/execution/shared_rows.h"
 #include "sql/formats/internal_format.h"
 #include "streams/operators/query.h"
 
@@ -29,10 +30,17 @@ StoredColumns::StoredColumns(const Source& table, const Columns& stored) {
   std::erase_if(others_, [](const OtherColumn& column) { return column.place == skipped_value; });
 }
 
+StoredColumns StoredColumns::of_shared_rows(const Source& table) {
+  StoredColumns all(table, table.columns);
+  all.shared_width_ = table.columns.size();
+  return all;
+}
+
 StoredColumns StoredColumns::only(std::span<const std::size_t> columns) const {
   const auto is_wanted = [&](std::size_t place) { return std::ranges::find(columns, place) != columns.end(); };
   StoredColumns some;
   some.width_ = width_;
+  some.shared_width_ = shared_width_;
   for (std::size_t i = 0; i < value_places_.size(); ++i) {
     if (!is_wanted(value_places_[i])) continue;
     some.value_places_.resize(i, skipped_value);
@@ -57,6 +65,18 @@ streams::Result<void> StoredColumns::read(const streams::Event& event, Row& row)
   }
   if (value_places_.empty()) return {};
   return decode_internal_columns(entry.value(), value_places_, row);
+}
+
+std::string StoredColumns::take_failure(const streams::Event& event, std::string_view topic, Row& row) const {
+  std::string text;
+  if (shared_width_ == 0) return text;
+  for (const std::size_t place : value_places_) {
+    if (place == skipped_value || !is_unusable(row[place])) continue;
+    const std::string_view stored = static_cast<const streams::RawEntry*>(event.value)->value();
+    const ValueFailure failure = failure_of(std::exchange(row[place], {}), stored, shared_width_, topic);
+    text = failure.place + ": " + failure.text;
+  }
+  return text;
 }
 
 }  // namespace highwater::sql

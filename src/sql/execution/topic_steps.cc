@@ -113,8 +113,13 @@ SqlResult<StepOutput> add_captured_rows(const PlanGraph& part, NodeId events, co
   if (!part.plan.rules.layout.has_full_scales) reader = with_key_scales(std::move(reader), stored);
   streams::Format format = part.stored_format(step);
   if (stored.size() > read.columns.size()) format.value = internal_codec(stored.size());
-  const CapturedTable table{read.source, captured_table_name(part, step), std::move(reader), stored.size(),
-                            format,      part.shared.context.faults};
+  CapturedTable table{read.source, captured_table_name(part, step), std::move(reader), stored.size(),
+                      format,      part.shared.context.faults};
+  if (!part.plan.published_as.empty()) {
+    HW_ASSIGN(table.shared, bind_generated_columns(*read.source));
+    table.has_one_partition = read.source->partitions == 1 && part.plan.routes.empty();
+    return StepOutput{add_captured_table(table, events, part.operators())};
+  }
   HW_ASSIGN(const NodeId rows,
             with_generated_values(part, add_captured_table(table, events, part.operators()), read, stored));
   return StepOutput{rows};
@@ -136,7 +141,7 @@ SqlResult<StepOutput> read_topic(const PlanGraph& part, const ReadStep& read, co
   if (read.ignores_time) timestamp = [](const Event&) { return std::int64_t{0}; };
   const ExtraDigits digits = plan.is_relational ? ExtraDigits::rounded : ExtraDigits::refused;
   const streams::Format format =
-      is_captured ? change_event_format(source, registry, decoded)
+      is_captured ? change_event_format(source, registry, decoded, FailedValues{!plan.published_as.empty()})
                   : with_pass_through(topic_format(source, registry, &decoded, digits,
                                                    [log = part.log, topic = source.topic](std::string_view text) {
                                                      log({.text = text, .topic = topic, .is_of_value = true});
@@ -164,10 +169,20 @@ SqlResult<StepOutput> read_rows(const PlanGraph& part, const ReadStep& read, con
   return StepOutput{map_stream(part.graph, built->second, scaled_reader(part.plan, std::move(reader), read.columns))};
 }
 
+StepOutput read_shared_rows(const PlanGraph& part, const std::string& publisher) {
+  const NodeId records =
+      part.graph.source(rows_topic_name(part.shared.context.topic_prefix, publisher), bytes_format());
+  streams::declare_compaction(part.graph, records, Milliseconds(shared_rows_lag_ms / 3));
+  if (!closes_union_cycle(part.plan, part.index())) return {records};
+  return {part.graph.repartition(records, fmt::format("source-{}", part.index()), bytes_format(), 1)};
+}
+
 }  // namespace
 
 SqlResult<StepOutput> add_read(const PlanGraph& part, const ReadStep& read, const Step& step) {
   const Plan& plan = part.plan;
+  if (const auto shared = plan.shared_rows.find(read.source->name); shared != plan.shared_rows.end())
+    return read_shared_rows(part, shared->second);
   HW_ASSIGN(StepOutput output, read_rows(part, read, step));
   // A recomputed table may share a topic with any other step, and a task cannot wait for itself.
   const auto is_moved = [&](Strays strays) {
@@ -189,6 +204,7 @@ SqlResult<StepOutput> add_read(const PlanGraph& part, const ReadStep& read, cons
 
 StepOutput add_repartition(const PlanGraph& part, const RepartitionStep& repartition, const Step& step) {
   const Plan& plan = part.plan;
+  if (repartition.of_source && plan.shared_rows.contains(repartition.of_source->name)) return part.input(step);
   if (plan.omits(repartition)) {
     if (part.shared.query.recomputed.empty() && !plan.routes.contains(repartition.of_source->topic) &&
         !reads_change_events(plan, *repartition.of_source))

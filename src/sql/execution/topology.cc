@@ -11,11 +11,13 @@
 #include "sql/execution/key_order.h"
 #include "sql/execution/pass_through.h"
 #include "sql/execution/scale_header.h"
+#include "sql/execution/shared_rows.h"
 #include "sql/execution/source_reader.h"
 #include "sql/execution/step_builder.h"
 #include "sql/execution/stored_columns.h"
 #include "sql/execution/task_steps.h"
 #include "sql/execution/topic_steps.h"
+#include "sql/formats/internal_format.h"
 #include "sql/plan/change_events.h"
 #include "sql/plan/final_group.h"
 #include "sql/plan/row_order.h"
@@ -154,11 +156,28 @@ Topology finish_topology(SharedGraph& shared, QueryUse use) {
           .delays = std::move(shared.delays)};
 }
 
+std::shared_ptr<const KeyOrder> order_store(const Source& target, std::string_view store, streams::Graph& graph) {
+  auto order = std::make_shared<const KeyOrder>(target);
+  const auto append = [order](const void* key, std::string& out) { order->append(static_cast<const Row*>(key), out); };
+  streams::order_keys(graph, store, {order->name(), append});
+  return order;
+}
+
+// `records` are those of a SharedRowStore.
+TableView publish_rows(const PlanGraph& part, NodeId records, const Source& table) {
+  const ExecutionContext& context = part.shared.context;
+  const std::string topic =
+      context.sink_topic.empty() ? rows_topic_name(context.topic_prefix, part.plan.published_as) : context.sink_topic;
+  part.graph.lower_refused_timestamps(part.graph.name(part.graph.sink(records, topic, bytes_format()), "SINK"));
+  return {.store = std::string(shared_store_name),
+          .order = order_store(table, shared_store_name, part.graph),
+          .locates_keys = false,
+          .columns = std::make_shared<const StoredColumns>(StoredColumns::of_shared_rows(table))};
+}
+
 // Also gives the store its order.
 TableView table_view(const Plan& plan, const Source& target, const StoredRows& store, streams::Graph& graph) {
-  const auto order = std::make_shared<const KeyOrder>(target);
-  const auto append = [order](const void* key, std::string& out) { order->append(static_cast<const Row*>(key), out); };
-  streams::order_keys(graph, store.name, {order->name(), append});
+  const std::shared_ptr<const KeyOrder> order = order_store(target, store.name, graph);
   Columns stored = target.columns;
   std::erase_if(stored, [](const Column& column) { return column.role == ColumnRole::key; });
   const Columns copies = copied_key_columns(plan, target), readable = target.readable_columns();
@@ -201,19 +220,24 @@ Row tombstone(const std::vector<ResultColumn>& columns, const Event& event) {
 SqlResult<Topology> persistent_topology(const Plan& plan, const Source& target, const ExecutionContext& context) {
   SharedGraph shared{plan, context};
   PlanGraph part(plan, shared);
-  part.passed = find_pass_through(plan, target);
+  if (plan.published_as.empty()) part.passed = find_pass_through(plan, target);
   part.combining_steps = find_combining_steps(plan, part.orders);
   HW_TRY(add_steps(part));
   std::optional<TableOutput> table;
-  if (target.kind == SourceKind::table) table = builder_of(part)->add_table(part.outputs.back());
-  if (!target.read_only) HW_TRY(add_sink(part, table ? table->node : part.outputs.back().node, target));
+  std::optional<TableView> shared_table;
+  if (!plan.published_as.empty()) {
+    shared_table = publish_rows(part, part.outputs.back().node, target);
+  } else {
+    if (target.kind == SourceKind::table) table = builder_of(part)->add_table(part.outputs.back());
+    if (!target.read_only) HW_TRY(add_sink(part, table ? table->node : part.outputs.back().node, target));
+  }
   shared.graph.allow_missing_sources();  // of UNION ALL
   if (context.faults) {
     context.faults->set_revision(plan.revision + 1);
     streams::keep_notes(shared.graph, context.faults);
   }
   Topology topology = finish_topology(shared, QueryUse::persistent);
-  if (table) topology.table = table_view(plan, target, table->store, topology.graph);
+  topology.table = table ? table_view(plan, target, table->store, topology.graph) : shared_table;
   if (table && table->source_store)
     topology.derived_table = table_view(plan, target, *table->source_store, topology.graph);
   return topology;

@@ -52,6 +52,7 @@ struct ExecutionContext {
   std::string sink_topic = {};               // instead of the target's, whose subjects still apply
   std::shared_ptr<FaultLedger> faults = {};  // of a persistent query that runs on a server
   bool may_follow_cuts = false;              // so a view has a store for the results of a cut that has not ended
+  std::string topic_prefix = {};             // see rows_topic_name()
 };
 
 SqlResult<Topology> persistent_topology(const Plan& plan, const Source& target, const ExecutionContext& context);

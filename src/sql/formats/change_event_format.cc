@@ -26,7 +26,7 @@
 namespace highwater::sql {
 namespace {
 
-constexpr std::string_view unavailable_mark = "\xffhighwater.unavailable";
+constexpr std::string_view unavailable_mark = "\xffhighwater.unavailable", failed_mark = "\xffhighwater.failed:";
 constexpr std::string_view absent_column = "the event lacks it", padded_column = "the database type is now char(n)";
 constexpr std::string_view misfit_remedy =
     ". If the database has widened the column, do the same with CREATE OR REPLACE TABLE";
@@ -271,13 +271,17 @@ Columns with_database_types(Columns columns, const serde::TypedValue& row, std::
 
 class ChangeEventCodec final : public RowCodec, public streams::HeaderCodec {
  public:
-  ChangeEventCodec(const Source& source, RecordPart part, const Columns& columns, const RegistryPtr& registry)
+  ChangeEventCodec(const Source& source, RecordPart part, const Columns& columns, const RegistryPtr& registry,
+                   FailedValues failed)
       : reader_(source, part, registry), part_(part), unwraps_(source.has_envelope), declared_ms_(source.described_ms) {
     for (const Column& column : source.columns) declared_.push_back(column.name);
     for (const Column& column : columns) {
       fields_.push_back({column.name, to_schema(column.type)});
       const bool is_of_event = source.value_format.schema_id || column.type.database_type().is_computable();
       columns_.push_back({.column = column, .field = field_of(column, {}), .fitted_at_first = is_of_event});
+      // A record without its time is unreadable.
+      columns_.back().marks_failure =
+          failed == FailedValues::marked && part == RecordPart::value && column.name != source.timestamp_column;
     }
   }
 
@@ -315,6 +319,7 @@ class ChangeEventCodec final : public RowCodec, public streams::HeaderCodec {
     bool was_present = false;      // in an earlier event
     bool has_fitted = false;       // an earlier event had the column's type
     bool fitted_at_first = false;  // the declaration has taken that type from the events
+    bool marks_failure = false;
   };
 
   void read_stated_types(std::string_view header) {
@@ -395,7 +400,7 @@ class ChangeEventCodec final : public RowCodec, public streams::HeaderCodec {
     const auto omitted = event.may_have_placeholders ? placeholders_.find(event.row) : std::vector<std::size_t>();
     if (unwraps_) {
       Row row = convert_row(event.row, fields_, omitted);
-      if (problem_.empty()) note_changed_types(record, event.row);
+      if (problem_.empty()) note_changed_types(record, event.row, row);
       return row;
     }
     Row row;
@@ -415,7 +420,7 @@ class ChangeEventCodec final : public RowCodec, public streams::HeaderCodec {
       problem_ = "the row of the change event is not a struct";
       return row;
     }
-    for (std::size_t i = 0; i < fields.size(); ++i) {
+    for (std::size_t i = 0; i < fields.size(); mark_failure(row, i++)) {
       const std::optional<std::size_t> index =
           unwraps_ ? find_field(columns_[i], written) : captured_member(written, fields[i].name);
       if (unwraps_ && !columns_[i].column.generation.expression.empty()) {
@@ -446,6 +451,11 @@ class ChangeEventCodec final : public RowCodec, public streams::HeaderCodec {
     return row;
   }
 
+  void mark_failure(Row& row, std::size_t column) {
+    if (!problem_.empty() && unwraps_ && columns_[column].marks_failure)
+      row[column] = failed_value(std::exchange(problem_, {}));
+  }
+
   // Events from before a column was added lack it too. But they come first, and have no field in its place.
   void note_presence(std::size_t column, bool is_present, const serde::TypedValue& written) {
     if (is_present) {
@@ -457,7 +467,7 @@ class ChangeEventCodec final : public RowCodec, public streams::HeaderCodec {
   }
 
   // A conversion that the events have always needed is no change, and neither is their type before the declaration.
-  void note_changed_types(const serde::TypedValue& record, const serde::TypedValue& row) {
+  void note_changed_types(const serde::TypedValue& record, const serde::TypedValue& row, Row& converted) {
     if (!cdc::has_members(row.value, row.schema)) return;
     const auto is_later = [&] {
       const Value time = cdc::member_named(record, "ts_ms").value;
@@ -474,6 +484,7 @@ class ChangeEventCodec final : public RowCodec, public streams::HeaderCodec {
       } else if (read.has_fitted || (read.fitted_at_first && is_later())) {
         problem_ = fmt::format("column {}: the database has changed it to {}. Create the table and its views again",
                                read.column.name, written_type_name(*written));
+        mark_failure(converted, static_cast<std::size_t>(&read - columns_.data()));
       }
     }
   }
@@ -518,9 +529,10 @@ bool is_interval_length(const Type& type) {
   return type.database_type().kind == DatabaseType::Kind::interval && !type.contains(TypeKind::string);
 }
 
-streams::Format change_event_format(const Source& source, const RegistryPtr& registry, const Columns& decoded) {
+streams::Format change_event_format(const Source& source, const RegistryPtr& registry, const Columns& decoded,
+                                    FailedValues failed) {
   const auto codec = [&](RecordPart part, const Columns& columns) {
-    return streams::make_header_codec<ChangeEventCodec>(source, part, columns, registry);
+    return streams::make_header_codec<ChangeEventCodec>(source, part, columns, registry, failed);
   };
   return {source.has_envelope ? codec(RecordPart::key, source.columns_of(RecordPart::key))
                               : topic_format(source, registry).key,
@@ -595,6 +607,13 @@ ChangeFacts ChangeFacts::of(const void* value) {
 
 bool is_unavailable(const Value& value) {
   return value.type() == serde::Type::bytes && value.as_string() == unavailable_mark;
+}
+
+Value failed_value(std::string_view cause) { return Value::bytes(std::string(failed_mark).append(cause)); }
+
+std::optional<std::string_view> cause_of_failed(const Value& value) {
+  if (value.type() != serde::Type::bytes || !value.as_string().starts_with(failed_mark)) return std::nullopt;
+  return value.as_string().substr(failed_mark.size());
 }
 
 serde::Schema with_logical_types(const serde::Schema& schema) {

@@ -14,9 +14,13 @@ namespace highwater::sql {
 // Whether it has captured intervals as numbers of microseconds.
 bool is_interval_length(const Type& type);
 
+// What a column of a table with an envelope has if its value fails.
+enum class FailedValues : bool { null, marked };
+
 // A value is a Row of `decoded`, followed by its ChangeFacts. The columns are those of the new row if the source
 // has_envelope, and otherwise those of the event. It cannot encode.
-streams::Format change_event_format(const Source& source, const RegistryPtr& registry, const Columns& decoded);
+streams::Format change_event_format(const Source& source, const RegistryPtr& registry, const Columns& decoded,
+                                    FailedValues failed = FailedValues::null);
 
 // The source's columns with the database types that the event shows, and then, without a type, those that the
 // connector cannot send. Nothing if it is no change event.
@@ -46,6 +50,10 @@ struct ChangeFacts {
 
 // Whether it stands for a value that an update has left unchanged, and that the database did not send.
 bool is_unavailable(const serde::Value& value);
+
+// For FailedValues::marked.
+serde::Value failed_value(std::string_view cause);
+std::optional<std::string_view> cause_of_failed(const serde::Value& value);
 
 // Replaces Debezium's times and numbers by the types that they mean.
 serde::Schema with_logical_types(const serde::Schema& schema);

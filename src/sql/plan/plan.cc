@@ -72,6 +72,10 @@ std::string Plan::text() const {
   return out;
 }
 
+std::string rows_topic_name(std::string_view prefix, std::string_view query_id) {
+  return fmt::format("{}query_{}-rows-changelog", prefix, query_id);
+}
+
 Catalog with_partitions(Catalog catalog, const PartitionCounts& counts) {
   for (const auto& [name, count] : counts) {
     const auto found = catalog.sources.find(name);

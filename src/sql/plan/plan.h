@@ -154,6 +154,10 @@ struct Plan {
   std::set<std::string> java_partitioned;  // topics for which a RepartitionStep is not needed
   // By a topic that has grown: the partitioner that sends its records to the tasks that have their state.
   Properties routes;
+  // These three are set last; see engine/shared_tables.h.
+  std::string published_as;               // the id of a captured table's query, if that publishes its rows
+  Properties shared_rows;                 // by the name of a captured table: such an id, if the plan reads those rows
+  std::shared_ptr<const Plan> of_events;  // with `shared_rows`: the plan that reads the events instead
 
   bool reads(std::string_view source) const;
   bool omits(const RepartitionStep& step) const {
@@ -175,6 +179,9 @@ struct Plan {
   std::string text() const;
 };
 using PlanPtr = std::shared_ptr<const Plan>;
+
+// `prefix` is that of the server's topics.
+std::string rows_topic_name(std::string_view prefix, std::string_view query_id);
 
 // By the name of a source. The catalog has the count that its topic had when it was defined.
 using PartitionCounts = std::map<std::string, std::int32_t>;

@@ -48,6 +48,7 @@ struct ExchangeStep {
   std::int32_t partitions = 1;
   std::string sorting_store;       // if named, rows that earlier steps have delayed are put in time order
   bool sorts_for_lookups = false;  // only if a lookup reads the versions of the next step's result
+  bool combines = false;           // changes, as it would before a topic
 };
 
 // Changes of one key that come from several tasks may overtake each other. This keeps the newest row that remains.

@@ -33,15 +33,22 @@ const Row& EntryReader::key_of(const streams::Event& event) const {
   return key != nullptr ? row_at(key) : null_key_;
 }
 
+streams::Result<void> EntryReader::read_columns(const StoredColumns& columns, const streams::Event& event) {
+  HW_TRY(columns.read(event, readable_));
+  std::string failure = columns.take_failure(event, plan_.table->topic, readable_);
+  if (!failure.empty() && !plan_.table->skips_errors) failure_ = std::move(failure);
+  return {};
+}
+
 streams::Result<bool> EntryReader::read(const streams::Event& event, Row& row, std::string& error) {
   const Row* readable = &readable_;
   if (!tested_) {
     readable = static_cast<const Row*>(read_all_(event));
   } else if (!plan_.tested_columns.empty()) {
-    HW_TRY(tested_->read(event, readable_));
+    HW_TRY(read_columns(*tested_, event));
   }
   if (readable == nullptr || !passes(*readable, error)) return false;
-  if (selected_) HW_TRY(selected_->read(event, readable_));
+  if (selected_) HW_TRY(read_columns(*selected_, event));
   row.resize(plan_.select.size());
   for (const std::size_t index : computed_) row[index] = plan_.select[index].evaluate(*readable, error);
   for (const auto& [index, column] : moved_) row[index] = std::move(readable_[column]);

@@ -26,8 +26,11 @@ class EntryReader {
   const Row& key_of(const streams::Event& event) const;
   // Returns whether the entry gives a row. An expression that fails is NULL, and sets `error`.
   streams::Result<bool> read(const streams::Event& event, Row& row, std::string& error);
+  // Why a value that read() has needed is not the database's; empty if all were.
+  const std::string& failure() const { return failure_; }
 
  private:
+  streams::Result<void> read_columns(const StoredColumns& columns, const streams::Event& event);
   bool passes(const Row& readable, std::string& error);
   bool is_within_cutoff(const ScanCutoff& cutoff, const Row& readable);
 
@@ -37,6 +40,7 @@ class EntryReader {
   std::optional<StoredColumns> selected_;
   Row readable_;
   Row null_key_;
+  std::string failure_;
   // Each column of the result is in one of these. A moved one has its index in readable_ too.
   std::vector<std::size_t> computed_;
   std::vector<std::pair<std::size_t, std::size_t>> moved_;

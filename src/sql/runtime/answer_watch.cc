@@ -8,6 +8,7 @@
 #include "common/io/linux/clock.h"
 #include "common/io/linux/wait.h"
 #include "sql/plan/step_order.h"
+#include "sql/runtime/rows_topic.h"
 
 namespace highwater::sql {
 namespace {
@@ -76,7 +77,7 @@ FaultsPtr AnswerWatch::faults_of(const PersistentQuery& query, const QueryHealth
     if (!has_repairs && (has_faults || !had_faults)) return faults;
     lower(query, Coverage::partial);
   }
-  if (query.kind != PersistentQuery::Kind::source_table) refill(query.target->topic, Coverage::partial);
+  if (writes_result(query)) refill(result_topic(settings_, query), Coverage::partial);
   task_.wake();
   return faults;
 }
@@ -133,15 +134,16 @@ void AnswerWatch::lower(const PersistentQuery& query, Coverage coverage) {
 
 void AnswerWatch::refill(const std::string& topic, Coverage coverage) {
   const LogStatePtr state = commands_.state();
-  std::multimap<std::string_view, const PersistentQuery*> readers;
+  std::multimap<std::string, const PersistentQuery*> readers;
   for (const auto& [id, query] : state->engine.queries())
-    for (const AliasedSource& read : query.plan->analysis.sources) readers.emplace(read.source->topic, &query);
+    for (const AliasedSource& read : query.plan->analysis.sources)
+      readers.emplace(input_topic(settings_, *query.plan, *read.source), &query);
   const MutexLock lock(mutex_);
-  for (std::vector<std::string_view> pending{topic}; !pending.empty();) {
+  for (std::vector<std::string> pending{topic}; !pending.empty();) {
     const auto [first, end] = readers.equal_range(pending.back());
     pending.pop_back();
     for (auto reader = first; reader != end; ++reader) {
-      pending.push_back(reader->second->target->topic);
+      pending.push_back(result_topic(settings_, *reader->second));
       lower(*reader->second, coverage);
     }
     readers.erase(first, end);
@@ -176,7 +178,7 @@ kafka::Milliseconds AnswerWatch::step() {
     if (is_stopped) faults_of(query, health, *state);
     if (is_stopped ? stopped_.insert(query.sequence).second : stopped_.erase(query.sequence) > 0) {
       fills_.erase(query.sequence);
-      if (!is_stopped) refill(query.target->topic, Coverage::behind);
+      if (!is_stopped) refill(result_topic(settings_, query), Coverage::behind);
       const MutexLock lock(mutex_);
       lower(query, Coverage::behind);
     }
@@ -202,7 +204,7 @@ kafka::Milliseconds AnswerWatch::step() {
 const PersistentQuery* AnswerWatch::writer_on_cuts(const std::string& topic, const LogState& state) const {
   const PersistentQuery* found = nullptr;
   for (const auto& [id, query] : state.engine.queries()) {
-    if (query.kind == PersistentQuery::Kind::source_table || query.target->topic != topic) continue;
+    if (!writes_result(query) || result_topic(settings_, query) != topic) continue;
     if (queries_.stopped()->contains(application_id(settings_, query))) continue;
     if (std::exchange(found, &query) != nullptr) return nullptr;
   }
@@ -213,7 +215,8 @@ const PersistentQuery* AnswerWatch::writer_on_cuts(const std::string& topic, con
 void AnswerWatch::probe_sources(const std::vector<const PersistentQuery*>& readers, const LogState& state) {
   std::set<std::string> topics;
   for (const PersistentQuery* reader : readers)
-    for (const SourceRead& read : source_reads(*reader->plan)) topics.insert(read.source->topic);
+    for (const SourceRead& read : source_reads(*reader->plan))
+      topics.insert(input_topic(settings_, *read.reader, *read.source));
   std::erase_if(topics, [&](const std::string& topic) { return writer_on_cuts(topic, state) != nullptr; });
   if (const SqlResult<streams::Ends> ends = stable_.of(topics)) cuts_.observe(*ends);
   next_probe_ = io::deadline_after(source_probe_interval / 2);
@@ -228,12 +231,12 @@ SqlResult<std::string> AnswerWatch::check(const PersistentQuery& query, const Tr
   CutInputs inputs{.result = result_id(settings_, query), .writers = std::move(writers)};
   // A correction needs a new cut, whatever has stopped.
   const bool needs_correction = track.partial_at && track.covered < track.partial_at;
-  std::set<std::string_view> followed;
+  std::set<std::string> followed;
   for (std::vector<const PersistentQuery*> pending{&query}; !pending.empty();) {
     const std::vector<SourceRead> reads = source_reads(*pending.back()->plan);
     pending.pop_back();
     for (const SourceRead& read : reads) {
-      const std::string& topic = read.source->topic;
+      const std::string topic = input_topic(settings_, *read.reader, *read.source);
       if (!followed.insert(topic).second) continue;
       const PersistentQuery* writer = writer_on_cuts(topic, state);
       if (writer == nullptr) {

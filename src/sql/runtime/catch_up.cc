@@ -69,7 +69,8 @@ bool CatchUp::end_round() {
 // -- By committed offsets --
 
 SqlResult<void> CatchUp::begin_round(const PersistentQuery& query, const ServerSettings& settings, Clients& clients) {
-  HW_ASSIGN(const Topology topology, persistent_topology(*query.plan, *query.target, {settings.registry}));
+  const ExecutionContext context{.registry = settings.registry, .topic_prefix = settings.prefix()};
+  HW_ASSIGN(const Topology topology, persistent_topology(*query.plan, *query.target, context));
   const auto description = topology.graph.describe();
   if (!description) return invalid(description.error().text);
   const std::string group = application_id(settings, query);

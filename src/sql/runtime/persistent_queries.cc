@@ -70,8 +70,9 @@ void PersistentQueries::list_stopped() {
   std::set<std::string> ids;
   const LogStatePtr state = commands_.state();
   for (const auto& [id, query] : state->engine.queries())
+    // The rows of a captured table are whole only at the cuts of its query, so their readers always wait for it.
     if (const auto entry = entries_.find({id, query.sequence});
-        entry != entries_.end() && entry->second.supervisor->lacks_topic())
+        entry != entries_.end() && query.plan->published_as.empty() && entry->second.supervisor->lacks_topic())
       ids.insert(application_id(settings_, query));
   if (ids != *stopped_) stopped_ = std::make_shared<std::set<std::string>>(std::move(ids));
 }
@@ -169,9 +170,9 @@ void PersistentQueries::update(Entry& entry, Wanted wanted) {
   entry.supervisor->update(query);
 }
 
-PersistentQueries::Entries::iterator PersistentQueries::terminate(Entries::iterator entry) {
-  terminated_.emplace_back(entry->second.supervisor)->terminate();
+PersistentQueries::Entries::iterator PersistentQueries::terminate(Entries::iterator entry, const LogState& state) {
   const std::string id = entry->first.first;
+  terminated_.emplace_back(entry->second.supervisor)->terminate(!state.engine.queries().contains(id));
   const auto next = entries_.erase(entry);
   if (const auto other = entries_.lower_bound({id, 0}); other == entries_.end() || other->first.first != id)
     holds_.erase(id);
@@ -187,12 +188,12 @@ void PersistentQueries::reconcile() {
   auto entry = entries_.begin();
   for (Wanted& wanted : choose_wanted(*state, successors)) {
     const Entries::key_type key{wanted.query->id, wanted.query->sequence};
-    while (entry != entries_.end() && entry->first < key) entry = terminate(entry);
+    while (entry != entries_.end() && entry->first < key) entry = terminate(entry, *state);
     if (entry == entries_.end() || entry->first != key) entry = entries_.emplace_hint(entry, key, create(wanted));
     update(entry->second, std::move(wanted));
     ++entry;
   }
-  while (entry != entries_.end()) entry = terminate(entry);
+  while (entry != entries_.end()) entry = terminate(entry, *state);
   const Instant passed = io::deadline_after(kafka::Milliseconds(0));
   std::erase_if(replaced_, [&](const SupervisorPtr& supervisor) { return supervisor->wait_until_current(passed); });
   std::erase_if(terminated_, [](const SupervisorPtr& supervisor) { return supervisor->is_finished(); });

@@ -81,7 +81,7 @@ class PersistentQueries {
   std::vector<Wanted> choose_wanted(const LogState& state, std::list<PersistentQuery>& successors);
   Entry create(const Wanted& wanted);
   void update(Entry& entry, Wanted wanted);
-  Entries::iterator terminate(Entries::iterator entry);
+  Entries::iterator terminate(Entries::iterator entry, const LogState& state);
 
   SupervisorPtr find(const PersistentQuery& query) const;
   void delete_unused_directories(const LogState& state) const;

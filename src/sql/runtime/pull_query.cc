@@ -44,6 +44,14 @@ std::unexpected<Error> lost_snapshot(const Source& table) {
                   quote_identifier(table.name)));
 }
 
+Error failed_row(const Source& table, std::string_view failure) {
+  return invalid(ErrorCause::bad_value,
+                 fmt::format("The answer would be wrong. {} has a row in which a value fails{}. Correct or delete the "
+                             "row. To answer without such values instead, run: {}",
+                             quote_identifier(table.name), failure, skip_statement(table)))
+      .error();
+}
+
 class PullRun {
  public:
   PullRun(const PullQuery& query, Search search, RowSink& sink)
@@ -226,6 +234,10 @@ class PullRun {
       final_error_ = checked(matches).error();
       return continues_ = false;
     }
+    if (!reader_->failure().empty()) {
+      final_error_ = failed_row(*plan_.table, reader_->failure());
+      return continues_ = false;
+    }
     if (!error.empty() && plan_.fails_on_error) {
       final_error_ = invalid(ErrorCause::bad_value, error + ".").error();
       return continues_ = false;
@@ -283,7 +295,8 @@ class PullRun {
       result = unavailable(fmt::format("{} responded with {}: {}", server, response->status, reason));
       if (failure["error_code"].as_int() == lost_snapshot_code) result = lost_snapshot(*plan_.table);
       // An expression has failed there, and would again.
-      if (response->status == 400 && plan_.fails_on_error) result = invalid(ErrorCause::bad_value, reason);
+      if (response->status == 400 && (plan_.fails_on_error || plan_.table->has_envelope))
+        result = invalid(ErrorCause::bad_value, reason);
     }
     return conclude(result, partitions, before);
   }

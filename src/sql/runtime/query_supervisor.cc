@@ -9,6 +9,7 @@
 #include "common/io/linux/wait.h"
 #include "sql/plan/event_time.h"
 #include "sql/plan/step_order.h"
+#include "sql/runtime/rows_topic.h"
 #include "sql/runtime/staged_rows.h"
 #include "streams/operators/topics.h"
 #include "streams/runtime/cut_log.h"
@@ -100,6 +101,7 @@ kafka::Config application_config(const ServerSettings& settings, const Persisten
   if (skips_versions(*query.plan) && config.emplace("highwater.cache.skips.versions", "true").first->second == "true" &&
       !waits_for_writers(*query.plan))
     config["highwater.time.order.timeout.ms"] = "0";
+  add_rows_settings(*query.plan, config);
   // A deleted sink would come back without its settings.
   config.emplace("producer.allow.auto.create.topics", "false");
   // Heartbeats are most of what an idle query costs.
@@ -171,8 +173,9 @@ void QuerySupervisor::apply_pause() {
   if (!is_outdated(running_->plan)) running_->application.resume();
 }
 
-void QuerySupervisor::terminate() {
+void QuerySupervisor::terminate(bool is_last) {
   const std::lock_guard lock(mutex_);
+  is_last_ = is_last;
   is_terminated_ = true;
   supervisor_.set_target(supervisor::Target::stopped);
   task_.wake();
@@ -282,7 +285,9 @@ kafka::Result<RunningQueryPtr> QuerySupervisor::open(const PersistentQuery& quer
   ExecutionContext context{settings_.registry_for(query), processing_log_};
   context.may_follow_cuts = true;
   context.faults = faults_;
-  if (query.stage == QueryStage::building && query.kind != PersistentQuery::Kind::source_table) {
+  context.topic_prefix = settings_.prefix();
+  HW_TRY(prepare_rows_topics(settings_, query));
+  if (query.stage == QueryStage::building && writes_result(query)) {
     HW_TRY(create_staging_topic(settings_, query));
     context.sink_topic = staging_topic(settings_, query);
   }
@@ -392,6 +397,7 @@ void QuerySupervisor::release(Lock& lock) {
 // The brokers refuse this until the last server has left the group.
 Milliseconds QuerySupervisor::delete_state(Lock& lock) {
   const PersistentQuery query = query_;
+  const bool is_last = is_last_;
   const bool is_first = !deletion_deadline_;
   const Instant deadline = deletion_deadline_.value_or(io::deadline_after(deletion_limit));
   deletion_deadline_ = deadline;
@@ -406,6 +412,7 @@ Milliseconds QuerySupervisor::delete_state(Lock& lock) {
       topology ? streams::Application::delete_cluster_state(topology->graph, config, settings_.runtime)
                : std::unexpected(kafka::Error{.text = topology.error().text});
   if (deleted) deleted = delete_staging_topic(settings_, query);
+  if (deleted && is_last) deleted = delete_rows_topic(settings_, query);
   lock.lock();
   if (!deleted && !is_stopping_ && !io::has_passed(deadline)) return deletion_retry;
   if (deleted) {

@@ -112,7 +112,8 @@ class QuerySupervisor {
   void set_writers(const streams::Writers& writers);
   // Restarts the query.
   void set_cut_role(streams::CutRole role);
-  void terminate();
+  // `is_last` says that no successor takes over.
+  void terminate(bool is_last);
   // Begins to close the query, and keeps its state. Does not wait.
   void stop();
   // The same, and waits. It needs no free thread of the pool.
@@ -181,6 +182,7 @@ class QuerySupervisor {
   bool has_moved_keys_ = false;
   std::optional<Instant> deletion_deadline_;  // once the local state is deleted
   bool is_terminated_ = false;
+  bool is_last_ = false;
   bool is_stopping_ = false;
   bool is_finished_ = false;
   kafka::Task task_;

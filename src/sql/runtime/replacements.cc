@@ -123,7 +123,10 @@ bool Replacements::follow_sources(const PersistentQuery& query, const LogState& 
 // A rebuild comes first, because it spreads the state over all partitions and assumes nothing about the producers.
 SqlResult<void> Replacements::follow_partitions(const PersistentQuery& query) {
   HW_TRY(check_brokers_agree(query.latest(), *clients_));
-  SqlResult<void> rebuilt = renew(query, RenewalCause::added_partitions);
+  // One task has all rows of a captured table anyway.
+  const bool is_routed = !query.plan->published_as.empty();
+  SqlResult<void> rebuilt =
+      is_routed ? invalid("The topic has no new partitions.") : renew(query, RenewalCause::added_partitions);
   if (rebuilt || rebuilt.error().kind == ErrorKind::unavailable) return rebuilt;
   HW_ASSIGN(const Properties routes, choose_routes(query.latest(), settings_, *clients_));
   // The failure may be that of the plan before the last routes.
@@ -195,7 +198,8 @@ SqlResult<std::string> Replacements::build(const PersistentQuery& query, const L
   if (report.status.error) return "It cannot progress: " + report.status.error->text;
   if (!queries_.running(successor)) return "It is starting.";
   for (const auto& [alias, source] : successor.plan->analysis.sources) {
-    const PersistentQuery* writer = source->derived ? state.engine.query_of(source->name) : nullptr;
+    const bool is_result = source->derived || successor.plan->shared_rows.contains(source->name);
+    const PersistentQuery* writer = is_result ? state.engine.query_of(source->name) : nullptr;
     if (writer == nullptr || !writer->is_being_replaced()) continue;
     watch.catch_up = {};
     return fmt::format("It is waiting for the replacement of {}.", quote_identifier(source->name));

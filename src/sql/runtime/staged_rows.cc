@@ -10,8 +10,10 @@
 #include "common/io/linux/clock.h"
 #include "common/protocol/api/error_code.h"
 #include "sql/execution/scale_header.h"
+#include "sql/execution/shared_rows.h"
 #include "sql/formats/change_event_format.h"
 #include "sql/runtime/query_supervisor.h"
+#include "sql/runtime/rows_topic.h"
 #include "streams/runtime/settings.h"
 
 namespace highwater::sql {
@@ -88,7 +90,7 @@ class RowPublisher {
     if (found == state->engine.queries().end() || found->second.sequence != query_.sequence ||
         found->second.stage != QueryStage::publishing)
       return unavailable("The query was changed by another statement in the meantime.");
-    owns_topic_ = state->table_writers.contains(topic_);
+    owns_topic_ = has_shared_rows_ || state->table_writers.contains(topic_);
     return {};
   }
 
@@ -102,7 +104,8 @@ class RowPublisher {
       ends_[partition] = *end;
     }
     for (const kafka::Partition& partition : staged) HW_TRY(publish({partition.index}));
-    return {};
+    if (!has_shared_rows_ || !has_deleted_) return {};
+    return written(producer_->send({.topic = topic_, .key = deletion_notice_key(io::read_wall().ms), .value = "1"}));
   }
 
   SqlResult<void> publish(KeyShare share) {
@@ -116,7 +119,9 @@ class RowPublisher {
     for (const auto& [key, row] : rows_) {
       if (row.staged == row.published) continue;
       if (row.staged) timestamps[row.staged_offset] = row.timestamp;
-      if (!row.staged && owns_topic_) HW_TRY(send({topic_, key, std::nullopt, {}, share.partition, row.timestamp}));
+      if (row.staged || !owns_topic_ || is_control(key)) continue;
+      HW_TRY(send({topic_, key, std::nullopt, {}, share.partition, row.timestamp}));
+      has_deleted_ = true;
     }
     if (timestamps.empty()) return {};
     SqlResult<void> sent;
@@ -135,13 +140,17 @@ class RowPublisher {
     return written(producer_->send(record));
   }
 
+  bool is_control(std::string_view key) const { return has_shared_rows_ && is_control_key(key); }
+  // The first share has the control records, so that a shape precedes its rows.
+  std::size_t hash_of(std::string_view key) const { return is_control(key) ? 0 : std::hash<std::string_view>()(key); }
+
   // Fills rows_. Returns false if they need too much memory.
   SqlResult<bool> compare(KeyShare share) {
     rows_.clear();
     std::size_t bytes = 0;
     const auto fits = [&] { return bytes <= max_compared_bytes || rows_.size() == 1; };
     const auto visit = [&](const kafka::Received& record) {
-      if (!record.key || std::hash<std::string_view>()(*record.key) % share.divisor != share.remainder) return true;
+      if (!record.key || hash_of(*record.key) % share.divisor != share.remainder) return true;
       const auto [entry, is_new] = rows_.try_emplace(std::string(*record.key));
       if (is_new) bytes += record.key->size() + bytes_per_compared_row;
       ComparedRow& row = entry->second;
@@ -179,7 +188,9 @@ class RowPublisher {
   CommandLog& commands_;
   Clients& clients_;
   const std::stop_token& stop_;
-  const std::string topic_ = query_.target->topic;
+  const std::string topic_ = result_topic(settings_, query_);
+  const bool has_shared_rows_ = !query_.plan->published_as.empty();
+  bool has_deleted_ = false;
   const std::string staging_ = staging_topic(settings_, query_);
   std::optional<kafka::Producer> producer_;
   kafka::Offsets ends_;
@@ -201,11 +212,12 @@ kafka::Result<void> create_staging_topic(const ServerSettings& settings, const P
   if (admin.describe_topic(topic.name)) return {};
   HW_ASSIGN(const kafka::Offsets committed, admin.group_offsets(read.application_id, kafka::Admin::Pending::ignore));
   if (!committed.empty()) return {};
-  HW_ASSIGN(const kafka::TopicFacts result, admin.describe_topic(query.target->topic));
+  HW_ASSIGN(const kafka::TopicFacts result, admin.describe_topic(result_topic(settings, query)));
   topic.partitions = static_cast<std::int32_t>(result.partitions.size());
   if (read.replication_factor >= 0) topic.replicas = static_cast<std::int16_t>(read.replication_factor);
   // It must take the same records as the table's topic.
-  kafka::Settings own = admin.describe_settings(kafka::Owner::topic, query.target->topic).value_or(kafka::Settings());
+  kafka::Settings own =
+      admin.describe_settings(kafka::Owner::topic, result_topic(settings, query)).value_or(kafka::Settings());
   for (const char* name : {"max.message.bytes", "message.timestamp.after.max.ms", "message.timestamp.before.max.ms"})
     if (const auto& value = own[name].value) topic.settings[name] = *value;
   topic.settings.insert(read.topic.begin(), read.topic.end());

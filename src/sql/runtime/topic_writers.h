@@ -20,7 +20,7 @@ class TopicWriters {
  private:
   const ServerSettings& settings_;
   const LogState& state_;
-  std::multimap<std::string_view, const PersistentQuery*> queries_;  // by the topic that they write
+  std::multimap<std::string, const PersistentQuery*> queries_;  // by the topic that they write
 };
 
 }  // namespace highwater::sql

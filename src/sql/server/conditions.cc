@@ -13,6 +13,7 @@
 #include "serde/datetime/calendar.h"
 #include "sql/engine/compatibility.h"
 #include "sql/engine/rebuild.h"
+#include "sql/engine/shared_tables.h"
 #include "sql/formats/change_event_format.h"
 #include "sql/plan/generated_columns.h"
 #include "sql/plan/name_scope.h"
@@ -196,6 +197,14 @@ void AnswerCheck::add_faults(const PersistentQuery& query, const Faults& faults,
     const Source* skipping = input != nullptr ? input : query.target.get();
     if (input == nullptr && fault.kind == Fault::Kind::record) skipping = reads.front().source.get();
     if (skips_errors(*skipping) || skips_errors(*query.target)) continue;
+    // The rows of a captured table have other columns than a view's until both are rebuilt.
+    const PersistentQuery* publisher =
+        input != nullptr ? publisher_of(*query.plan, *input, session_.engine()) : nullptr;
+    if (publisher != nullptr && (publisher->is_being_replaced() || query.is_being_replaced())) {
+      found.push_back(
+          {Finding::Kind::partial, subject(query) + " is following a change of its table.", Finding::Wait::helps});
+      continue;
+    }
     if (!session_.rights().to_describe(query)) {
       found.push_back({Finding::Kind::wrong, fmt::format("An upstream query {}.", fault_predicate(fault, nullptr))});
       continue;
@@ -337,7 +346,10 @@ AnswerCheck::Findings AnswerCheck::find() {
   for (const PersistentQuery* query : upstream_.queries) {
     QueryHealth health = backend.queries.health(*query);
     FaultsPtr faults = backend.answers.faults_of(*query, health, *session_.state);
-    for (const AliasedSource& read : query->plan->analysis.sources) add_gaps(*read.source, query, faults.get(), found);
+    // The views of a captured table know which of its columns they use.
+    if (query->plan->published_as.empty() || store_ids_.contains(query->id))
+      for (const AliasedSource& read : query->plan->analysis.sources)
+        add_gaps(*read.source, query, faults.get(), found);
     add_lost_label(*query, found);
     add_table_change(*query, found);
     states.emplace_back(std::move(health), std::move(faults));

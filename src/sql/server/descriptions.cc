@@ -6,6 +6,7 @@
 
 #include "sql/plan/relation.h"
 #include "sql/runtime/processing_guarantee.h"
+#include "sql/runtime/rows_topic.h"
 #include "sql/server/conditions.h"
 #include "sql/server/query_problems.h"
 #include "sql/server/statements.h"
@@ -41,7 +42,9 @@ Json fields_json(const Columns& columns) {
 
 Json window_json(const std::optional<SourceWindow>& window) { return window ? Json(to_sql(window->kind)) : Json(); }
 
-bool has_sink(const PersistentQuery& query) { return query.target && !query.target->read_only; }
+bool has_sink(const PersistentQuery& query) {
+  return query.target && query.kind != PersistentQuery::Kind::source_table;
+}
 
 Json text_or_null(const std::string& text) { return text.empty() ? Json() : Json(text); }
 
@@ -149,8 +152,9 @@ void add_health(const QueryStatus& status, Json& json) {
 SqlResult<Json> query_description(const Session& session, const PersistentQuery& query, const QueryStatus& status) {
   const ServerSettings& settings = session.backend.settings;
   const bool is_running = !query.id.empty();
-  HW_ASSIGN(const Topology topology, query.target ? persistent_topology(*query.plan, *query.target, {session.registry})
-                                                  : push_topology(*query.plan, {}, {session.registry}));
+  const ExecutionContext context{.registry = session.registry, .topic_prefix = settings.prefix()};
+  HW_ASSIGN(const Topology topology, query.target ? persistent_topology(*query.plan, *query.target, context)
+                                                  : push_topology(*query.plan, {}, context));
   const auto description = topology.graph.describe();
   if (!description) return invalid(description.error().text);
   Json json = Json::object({{"id", query.id},
@@ -216,11 +220,12 @@ Json offset_summary(const Session& session, const PersistentQuery& query) {
   SqlResult<kafka::Consumer> consumer = session.clients->open_consumer();
   Json topics = Json::array();
   for (const auto& [alias, source] : query.plan->analysis.sources) {
-    const SqlResult<kafka::Partitions> partitions = session.clients->partitions_of(source->topic);
+    const std::string topic = input_topic(session.backend.settings, *query.plan, *source);
+    const SqlResult<kafka::Partitions> partitions = session.clients->partitions_of(topic);
     if (!partitions || !consumer) continue;
     kafka::Offsets starts = consumer->offsets_for(*partitions, kafka::earliest).value_or(kafka::Offsets());
     const kafka::Offsets ends = consumer->offsets_for(*partitions, kafka::latest).value_or(kafka::Offsets());
-    Json& offsets = topics.push(Json::object({{"kafkaTopic", source->topic}})).add("offsets", Json::array());
+    Json& offsets = topics.push(Json::object({{"kafkaTopic", topic}})).add("offsets", Json::array());
     for (const auto& [partition, end] : ends) {
       offsets.push(Json::object({{"partition", partition.index},
                                  {"logStartOffset", starts[partition]},

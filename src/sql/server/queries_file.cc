@@ -189,7 +189,7 @@ class FilePlanner {
     if (statement.kind == Kind::create_function) return define_or_replace_function(statement);
     FileChange change{statement, with_defaults(entry.overrides, engine_, settings_)};
     const auto id = query_ids_.find(&statement);
-    if (id != query_ids_.end() && !catalog().sources.at(statement.name)->read_only)
+    if (id != query_ids_.end() && engine_.queries().at(id->second).kind != PersistentQuery::Kind::source_table)
       return continue_query(std::move(change), id->second);
     const SourcePtr existing = creates_source(statement.kind) ? engine_.latest_source(statement.name) : nullptr;
     if (existing && !statement.query && is_declared_as(*existing, statement, catalog())) {

@@ -9,6 +9,7 @@
 
 #include "common/io/linux/wait.h"
 #include "sql/runtime/cluster.h"
+#include "sql/runtime/rows_topic.h"
 #include "streams/state/snapshots.h"
 
 namespace highwater::sql {
@@ -57,8 +58,8 @@ std::string find_stopped(const Session& session, std::vector<const PersistentQue
     if (cuts.role_of(result.application) == streams::CutRole::marks) continue;
     for (const AliasedSource& read : query.plan->analysis.sources) {
       const PersistentQuery* writer = session.engine().query_of(read.source->name);
-      if (writer != nullptr && read.source->derived && std::ranges::count(queries, writer) == 0)
-        queries.push_back(writer);
+      const bool is_result = read.source->derived || query.plan->shared_rows.contains(read.source->name);
+      if (writer != nullptr && is_result && std::ranges::count(queries, writer) == 0) queries.push_back(writer);
     }
   }
   return {};
@@ -142,8 +143,8 @@ class CutChoice {
     if (results_.size() == 1 && !point_.holds()) return true;
     for (std::size_t i = 0; i < results_.size(); ++i) {
       const PersistentQuery& query = *cut_.queries[i];
-      if (query.predecessor && query.kind != PersistentQuery::Kind::source_table &&
-          machine.ends_at(query.target->topic, results_[i].application, number) == nullptr)
+      if (query.predecessor && writes_result(query) &&
+          machine.ends_at(result_topic(session_.backend.settings, query), results_[i].application, number) == nullptr)
         return false;
     }
     return true;

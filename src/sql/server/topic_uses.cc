@@ -35,7 +35,8 @@ std::optional<usage::Trouble> condition_of(const Session& session, const Persist
   const PersistentQuery* own = &query;
   AnswerCheck::Summary answer = AnswerCheck(session, {&own, 1}).summary();
   const bool is_old = answer.is_overdue && query.target->kind == SourceKind::table;
-  if (answer.text.empty() || (!answer.is_wrong && !is_old && !query.target->is_view && !query.target->read_only))
+  if (answer.text.empty() ||
+      (!answer.is_wrong && !is_old && !query.target->is_view && query.kind != PersistentQuery::Kind::source_table))
     return std::nullopt;
   if (answer.text.ends_with('.')) answer.text.pop_back();
   return usage::Trouble{is_old ? "old" : "incomplete", answer.text,

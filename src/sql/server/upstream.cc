@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "common/io/linux/clock.h"
+#include "sql/engine/shared_tables.h"
 
 namespace highwater::sql {
 namespace {
@@ -58,7 +59,11 @@ Upstream upstream_of(const Engine& engine, const std::set<std::string>& query_id
   const auto visit = [&](const PersistentQuery& query) {
     if (std::ranges::count(found.queries, &query) > 0) return;
     found.queries.push_back(&query);
-    for (const AliasedSource& read : query.plan->analysis.sources) pending.push_back(read.source.get());
+    for (const AliasedSource& read : query.plan->analysis.sources) {
+      pending.push_back(read.source.get());
+      const PersistentQuery* publisher = publisher_of(*query.plan, *read.source, engine);
+      if (publisher != nullptr && std::ranges::count(found.queries, publisher) == 0) found.queries.push_back(publisher);
+    }
   };
   for (const std::string& id : query_ids)
     if (const auto store = all.find(id); store != all.end()) visit(store->second);

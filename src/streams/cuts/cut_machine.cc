@@ -50,6 +50,7 @@ std::set<std::string> CutMachine::apply(const CutReport& report, std::int64_t po
   if (report.kind == advance) on_advance(report.ends, report.time);
   if (report.kind == join) on_join(report);
   if (report.kind == finish) on_finish(report);
+  if (report.kind == decline) on_decline(report);
   if (report.kind == stir) on_stir(report);
   if (report.kind == leave) on_leave(report.stage.application, report.time);
   while (!unscheduled_.empty()) {
@@ -124,6 +125,16 @@ void CutMachine::on_finish(const CutReport& report) {
   // The tasks of a stage that marks cuts have waited for each other.
   if (stage.shape.inputs.empty()) changed_.insert(report.stage.application);
   add_span(report.stage, stage, stage.last->cut);
+}
+
+void CutMachine::on_decline(const CutReport& report) {
+  const auto found = stages_.find(report.stage);
+  if (found == stages_.end()) return;
+  Stage& stage = found->second;
+  if (!stage.order || stage.order->cut.number != report.cut.number) return;
+  begin_cut(report.time);
+  stage.ordered = std::exchange(stage.order, nullptr)->cut.number - 1;
+  force(report.stage, stage);
 }
 
 void CutMachine::on_stir(const CutReport& report) {

@@ -96,6 +96,7 @@ class CutMachine {
   void on_advance(const Ends& ends, std::int64_t time);
   void on_join(const CutReport& report);
   void on_finish(const CutReport& report);
+  void on_decline(const CutReport& report);
   void on_stir(const CutReport& report);
   void on_leave(const std::string& application, std::int64_t time);
 

@@ -102,7 +102,7 @@ std::string CutReport::encode() const {
 std::optional<CutReport> CutReport::decode(std::string_view bytes) {
   ReportReader in(bytes);
   if (in.number() != report_format) return std::nullopt;
-  CutReport read{.kind = static_cast<Kind>(in.number(std::to_underlying(Kind::lease))),
+  CutReport read{.kind = static_cast<Kind>(in.number(std::to_underlying(Kind::decline))),
                  .epoch = in.number(max_time),
                  .time = in.number(max_report_time),
                  .newest = in.number(),

@@ -71,6 +71,7 @@ struct CutReport {
     stir = 4,     // the result topic of the application of `stage` has records that it has not reported
     leave = 5,    // that application no longer follows cuts
     lease = 6,    // `ends` has for each application the cuts that the readers of the sender need; see CutLeases
+    decline = 7,  // the `tasks` of `stage` cannot finish `cut`, and need the latest one
   };
 
   Kind kind = Kind::advance;

@@ -74,6 +74,7 @@ struct TopicSpec {
   bool keeps_partitions = false;     // see repartition_strays()
   bool requires_order = false;       // see Graph::require_order()
   std::size_t key_suffix_bytes = 0;  // of a source: the window, which partitioners leave out
+  std::int64_t uncompacted_ms = 0;   // see declare_compaction()
 };
 
 // Called on the processing threads. The record is null if an operator has held the event back.

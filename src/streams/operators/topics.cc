@@ -254,6 +254,12 @@ void mark_auxiliary(Graph& graph, std::string_view store) {
     if (definition.name == store) definition.is_auxiliary = true;
 }
 
+void declare_compaction(Graph& graph, NodeId source, Milliseconds spared) {
+  auto& body = const_cast<GraphBody&>(graph.body());
+  if (std::to_underlying(source) < body.nodes.size())
+    body.topics[body[source].topic.value_or(0)].uncompacted_ms = spared.count();
+}
+
 bool can_follow_cuts(const Graph& graph) {
   const Result<Plan> plan = Plan::create(graph.body());
   if (!plan || plan->subtopologies.contains(global_subtopology)) return false;

@@ -29,6 +29,10 @@ void keep_notes(Graph& graph, std::shared_ptr<TaskNotes> notes);
 // See StoreDefinition::is_auxiliary.
 void mark_auxiliary(Graph& graph, std::string_view store);
 
+// Compaction may remove a record of this source once a later one with its key was appended `spared` ago. Tasks then
+// finish no cut that such a record follows, and go on to a later one.
+void declare_compaction(Graph& graph, NodeId source, Milliseconds spared);
+
 // Whether a cut can end: no operator waits for event time, and no subtopology reads what depends on its own output.
 bool can_follow_cuts(const Graph& graph);
 // Makes the tasks process their input cut by cut, or mark cuts (docs/decisions/0046-cuts.md). Both need exactly-once.

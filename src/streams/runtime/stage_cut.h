@@ -27,6 +27,7 @@ struct StageCut {
   bool lists_outputs = true;                   // an earlier owner may have written without reporting
   std::int64_t changed_at = 0;                 // when they last joined, took an order or reported
   std::int64_t checked_at = 0;                 // for lost input
+  std::int64_t declined_at = 0;
 
   bool reads_source(const TaskInput& input) const {
     const auto found = shape.inputs.find(input.partition.topic);

@@ -146,6 +146,7 @@ class Worker final : public Job {
   void begin_cut(OwnedTask& owned, const CutOrder& order);
   void add_input(OwnedTask& owned, TaskInput& input, std::span<const kafka::Received> records, TimeSlice slice);
   void ask_for_cuts();
+  bool declines_cut(std::int32_t subtopology, StageCut& stage);
   void check_lost_input(std::span<OwnedTask* const> tasks, StageCut& stage);
   void release_results(std::int32_t subtopology, StageCut& stage);
   Result<Ends> list_outputs(std::int32_t subtopology, const CutOrder& order);

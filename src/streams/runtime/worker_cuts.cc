@@ -17,6 +17,7 @@ constexpr std::int64_t report_retry_ms = 100;
 constexpr std::int64_t pause_grace_ms = 2'000;
 constexpr std::int64_t pause_check_ms = 20;
 constexpr std::int64_t stir_delay_ms = 1'000;
+constexpr std::int64_t decline_interval_ms = 200;
 constexpr std::int64_t lost_input_check_ms = 5'000;
 
 std::vector<std::size_t> outputs_of_stage(const Plan& plan, std::int32_t subtopology) {
@@ -81,9 +82,12 @@ StageShape Worker::shape_of(std::int32_t subtopology) const {
     if (topic.partitions == 0 || !follows_cuts()) continue;  // a missing source has no partitions
     std::string& writer = shape.inputs[topic.name];
     const auto named = writers->find(topic.name);
+    // Such a topic has parts of cuts, so it is no source even for the moment in which its writer is replaced.
+    const bool needs_writer = plan.graph.topics[input].uncompacted_ms > 0;
     if (plan.graph.topics[input].is_internal) {
       writer = settings_.application_id;
-    } else if (named != writers->end() && named->second.size() == 1 && cuts_->is_member(*named->second.begin())) {
+    } else if (named != writers->end() && named->second.size() == 1 &&
+               (needs_writer || cuts_->is_member(*named->second.begin()))) {
       writer = *named->second.begin();
     }
   }
@@ -246,6 +250,30 @@ void Worker::check_lost_input(std::span<OwnedTask* const> tasks, StageCut& stage
 
 // -- Finishing it --
 
+// What the tasks have read is not the state at their cut if compaction has removed a record for one beyond it.
+bool Worker::declines_cut(std::int32_t subtopology, StageCut& stage) {
+  const std::int64_t now = wall_clock_ms();
+  bool is_doubtful = false;
+  for (OwnedTask* owned : active_tasks(subtopology)) {
+    for (const TaskInput& input : owned->inputs.partitions) {
+      const std::size_t topic = owned->shared->task->subtopology().inputs[input.index];
+      const std::int64_t spared = instance_.plan.graph.topics[topic].uncompacted_ms;
+      if (spared == 0 || stage.order->cut.time > now - spared) continue;
+      refresh_positions();
+      is_doubtful |=
+          input.early.empty() ? input.fetched < input.available : input.early.front().timestamp <= now - spared;
+    }
+  }
+  if (!is_doubtful) return false;
+  run_again_in(decline_interval_ms);
+  if (monotonic_ms() < stage.declined_at + decline_interval_ms) return true;
+  stage.declined_at = monotonic_ms();
+  CutReport report = report_of(CutReport::Kind::decline, subtopology);
+  report.cut = stage.order->cut;
+  cuts_->send(std::move(report));
+  return true;
+}
+
 // After a restart, a paused result can be read only if all its tasks have stopped at the same cut. So a pause briefly
 // gives way to a cut that is being written, or that the tasks of another worker have finished.
 bool Worker::must_pause() {
@@ -278,6 +306,7 @@ void Worker::release_results(std::int32_t subtopology, StageCut& stage) {
   const auto is_read = [&](OwnedTask* it) { return has_read_cut(*it->shared->task, it->inputs, cut.time); };
   if (stage.phase == StageCut::Phase::reading && !std::ranges::all_of(active, is_read))
     return check_lost_input(active, stage);
+  if (stage.phase == StageCut::Phase::reading && declines_cut(subtopology, stage)) return;
   stage.phase = StageCut::Phase::releasing;
   bool is_whole = true;
   for (OwnedTask* owned : active) {

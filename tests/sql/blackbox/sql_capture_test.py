@@ -217,6 +217,7 @@ class Events(ResultsTest):
         self.assertRegex(self.explain(query)["lastRecordError"]["message"], "column N: .*bad-0, offset 0")
         self.assertEqual(self.result("SELECT * FROM t EMIT CHANGES LIMIT 1;", {"auto.offset.reset": "earliest"}), [[1, "kept", None]])
         self.write("bad", 0, ('{"id": 1}', {"n": 1}, 1), ('{"id": 1, "part": 2}', None, 1))
+        (query,) = (it["id"] for it in self.ksql("SHOW QUERIES;")[0]["queries"] if it["id"].startswith("CST_"))
         eventually("two skipped records", lambda: self.explain(query)["droppedRecords"]["unreadable"] == 2)
         self.assertIn("PRIMARY KEY", self.explain(query)["lastRecordError"]["message"])
         self.assertIn("from a database", self.refusal("INSERT INTO t VALUES (1, 'a', 1);"))
