@@ -24,7 +24,8 @@ constexpr Milliseconds watch_wait_step{20};
 constexpr Milliseconds first_report_limit{4000};  // until a worker has found a new status topic
 constexpr std::int64_t last_events_ms = 15'000;   // for so long after its last report, a connector may still write
 
-constexpr Milliseconds asked_topic_lifetime{60'000};
+constexpr Duration asked_topic_lifetime = Duration::from_ms(60'000);
+constexpr Duration first_definition_limit = Duration::from_ms(10'000);
 constexpr Milliseconds undecided_interval{100};
 constexpr Milliseconds repeated_request_interval{250};
 constexpr std::size_t max_unparsed_statements = 64;
@@ -232,16 +233,20 @@ void CaptureWatch::on_definitions(std::function<void()> notify) {
 
 DefinitionPtr CaptureWatch::await_definition(const std::string& topic) {
   if (DefinitionPtr known = definition_of(topic); known && is_loaded()) return known;
-  {
+  // A statement asks several times, and waits only once.
+  const Instant asked = [&] {
     const MutexLock lock(mutex_);
-    asked_[topic] = io::deadline_after(asked_topic_lifetime);
-  }
+    return asked_.try_emplace(topic, io::read_monotonic()).first->second;
+  }();
   await_pass(io::deadline_after(watch_request_limit));
-  // The workers need a moment to find a new status topic.
-  Instant deadline;
-  if (const MutexLock lock(mutex_); reports_.contains(std::string(cdc::capture_status_topic)))
-    deadline = reports_.at(std::string(cdc::capture_status_topic)).complete;
-  watch_until(deadline, [&] { return definition_of(topic) != nullptr; });
+  watch_until(asked + first_definition_limit, [&] {
+    const MutexLock lock(mutex_);
+    const auto global = reports_.find(std::string(cdc::capture_status_topic));
+    if (reports_on(topic) == nullptr) return global == reports_.end() || io::has_passed(global->second.complete);
+    const std::optional<CaptureTrouble> trouble = present_trouble(topic);
+    const bool is_halted = trouble && (trouble->is_unattended() || trouble->state >= cdc::CaptureState::retrying);
+    return present_definition(topic) != nullptr || is_halted || staters_of(topic).empty();
+  });
   return definition_of(topic);
 }
 
@@ -477,8 +482,8 @@ void CaptureWatch::follow_catalog(const LogState& state) {
   std::set<std::string> names;
   {
     const MutexLock lock(mutex_);
-    std::erase_if(asked_, [](const auto& entry) { return io::has_passed(entry.second); });
-    for (const auto& [topic, until] : asked_)
+    std::erase_if(asked_, [](const auto& entry) { return io::has_passed(entry.second + asked_topic_lifetime); });
+    for (const auto& [topic, since] : asked_)
       names.insert({std::string(cdc::capture_status_topic), cdc::scoped_status_topic(topic)});
   }
   tables_.clear();

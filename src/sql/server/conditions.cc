@@ -313,6 +313,8 @@ void AnswerCheck::add_lost_label(const PersistentQuery& query, Findings& found) 
 
 void AnswerCheck::add_trouble(const Source& input, Findings& found) const {
   using enum Finding::Kind;
+  // A view that has moved to another topic leaves its readers frozen until they follow.
+  if (input.derived && std::ranges::any_of(upstream_.queries, &PersistentQuery::is_frozen)) return;
   if (input.derived) return found.push_back({old, "An upstream query was terminated."});
   const CaptureWatch& captures = session_.backend.captures;
   if (is_captured(input) && !captures.is_loaded())

@@ -24,6 +24,7 @@ using streams::CutNumber;
 constexpr kafka::Milliseconds short_recency_wait{2000};
 constexpr kafka::Milliseconds shortest_recency_check{2};
 constexpr kafka::Milliseconds longest_recency_check{100};
+constexpr kafka::Milliseconds rebuild_check{10};
 
 // The state of a query or a topic that is read, with all that it comes from.
 struct Lineage {
@@ -93,7 +94,9 @@ class InputWait {
 
   // Returns the cut from which the readers on cuts will have it, or 0.
   SqlResult<CutNumber> find_cut() {
+    HW_TRY(await_rebuilds());
     HW_TRY(await_databases());
+    HW_TRY(await_rebuilds());
     for (const PersistentQuery* query : uncut_) {
       HW_TRY(await_query(*query));
       if (const std::string id = application_id(backend_.settings, *query);
@@ -159,6 +162,27 @@ class InputWait {
 
   bool is_read_further(const std::string& topic) const {
     return scanned_.contains(topic) || cut_inputs_.contains(topic);
+  }
+
+  // After a migration, the read starts again once all its queries have their new plans.
+  SqlResult<void> await_rebuilds() const {
+    for (Session present = session_;; io::wait_until(io::deadline_after(rebuild_check))) {
+      present.state = backend_.commands.state();
+      const PersistentQuery* frozen = nullptr;
+      for (const PersistentQuery* query : queries_) {
+        const auto now = present.engine().queries().find(query->id);
+        if (now == present.engine().queries().end() || !now->second.is_frozen) continue;
+        if (const std::string failure = migration_failure(present, now->second); !failure.empty())
+          return invalid(ErrorCause::bad_value, "The answer would be wrong. " + failure);
+        frozen = query;
+      }
+      if (frozen == nullptr) break;
+      if (!goes_on_()) return invalid("The query was closed.");
+      if (io::has_passed(deadline_))
+        return refusal(subject(*frozen) + " is being rebuilt after a change of its database.");
+    }
+    const auto is_outdated = [this](const PersistentQuery* it) { return backend_.queries.is_outdated(*it); };
+    return std::ranges::any_of(queries_, is_outdated) ? check_patience("") : SqlResult<void>();
   }
 
   SqlResult<void> await_databases() const {
@@ -254,13 +278,8 @@ class InputWait {
   SqlResult<void> check_patience(const std::string& obstacle) const {
     if (!goes_on_()) return invalid("The query was closed.");
     const bool is_early = (io::read_monotonic() - began_).ms() < short_recency_wait.count();
-    Session present = session_;
-    present.state = backend_.commands.state();
     for (const PersistentQuery* query : queries_) {
       if (backend_.queries.is_outdated(*query)) return refusal(subject(*query) + " was replaced or ended.");
-      if (const auto now = present.engine().queries().find(query->id); now != present.engine().queries().end())
-        if (const std::string failure = migration_failure(present, now->second); !failure.empty())
-          return invalid(ErrorCause::bad_value, "The answer would be wrong. " + failure);
       if (!is_early && is_standing_still(backend_, *query))
         return refusal(subject(*query) +
                        (query->paused ? " is paused." : " has stopped. SHOW QUERIES shows the cause."));
