@@ -21,6 +21,7 @@ VIEWS = {
     "births": "SELECT COUNT(born) AS n FROM orders",
     "plain": "SELECT {id} AS id, {shop} AS shop FROM orders",
     "shops": "SELECT shop, MAX(id) AS last FROM ({plain}) p GROUP BY shop"}
+needs_postgres = unittest.skipUnless(PROGRAMS, "PostgreSQL is not installed")
 
 
 class MigrationsTest(PostgresTest, TopicsTest):
@@ -62,8 +63,7 @@ class MigrationsTest(PostgresTest, TopicsTest):
         return {it for it in self.topics() if "query_CTAS" in it}
 
 
-@unittest.skipUnless(PROGRAMS, "PostgreSQL is not installed")
-class OfPostgres(MigrationsTest):
+class PostgresMigrationsTest(MigrationsTest):
     def setUp(self):
         super().setUp()
         self.database = self.enterContext(Postgres())
@@ -71,6 +71,9 @@ class OfPostgres(MigrationsTest):
         self.run_script(ORDERS)
         self.rows_of = Client(self, self.database.port, user=USER, password=PASSWORD).query
 
+
+@needs_postgres
+class Names(PostgresMigrationsTest):
     def test_views_go_on_after_new_and_renamed_columns_and_fail_for_dropped_ones(self):
         self.capture(self.database.source("shop", "public.orders"), "shop.public.orders", "CREATE SOURCE TABLE orders")
         self.migrate("SELECT 1")
@@ -97,6 +100,9 @@ class OfPostgres(MigrationsTest):
         for name in "orders", "highest":
             self.assert_fails(f"SELECT * FROM {name}", "is gone")
 
+
+@needs_postgres
+class Types(PostgresMigrationsTest):
     def test_views_are_rebuilt_for_new_types_and_keys(self):
         self.capture(self.database.source("shop", "public.orders"), "shop.public.orders",
                      "CREATE SOURCE TABLE orders (id INT PRIMARY KEY, city TEXT, shop TEXT, price DECIMAL(6, 2), code TEXT, born DATE)")
