@@ -25,6 +25,7 @@ constexpr kafka::Milliseconds short_recency_wait{2000};
 constexpr kafka::Milliseconds shortest_recency_check{2};
 constexpr kafka::Milliseconds longest_recency_check{100};
 constexpr kafka::Milliseconds rebuild_check{10};
+constexpr kafka::Milliseconds dropped_table_wait{10'000};
 
 // The state of a query or a topic that is read, with all that it comes from.
 struct Lineage {
@@ -186,12 +187,19 @@ class InputWait {
   }
 
   SqlResult<void> await_databases() const {
+    for (;;) {
+      HW_ASSIGN(const bool has_answers, ask_databases());
+      if (has_answers) return {};
+    }
+  }
+
+  SqlResult<bool> ask_databases() const {
     std::set<std::string> captured;
     for (const Source* input : inputs_) {
       if (input->derived) return refusal("An upstream query was terminated.");
       if (is_captured(*input)) captured.insert(input->topic);
     }
-    if (captured.empty()) return {};
+    if (captured.empty()) return true;
     const auto is_readable = [&](const std::string& topic) {
       return require(*session_.user, api::AclOperation::read, topic).has_value();
     };
@@ -205,7 +213,14 @@ class InputWait {
       return refusal("An upstream connector does not answer.");
     if (!present) return refusal(present.error().text + (present.error().text.ends_with('.') ? "" : "."));
     if (std::ranges::all_of(captured, [&](const std::string& it) { return backend_.captures.as_of(it).has_value(); }))
-      return {};
+      return true;
+    // A connector stops stating a table a moment before it reports that the table is gone.
+    const auto is_described = [&](const std::string& it) { return backend_.captures.definition_of(it) != nullptr; };
+    if (std::ranges::all_of(captured, is_described) &&
+        (io::read_monotonic() - began_).ms() < dropped_table_wait.count()) {
+      HW_TRY(pause("An upstream connector does not answer."));
+      return false;
+    }
     return unsupported(
         "real_time_recency needs connectors that report their database's position, and an upstream one does not.");
   }
