@@ -244,6 +244,10 @@ void AnswerCheck::add_gaps(const Source& table, const PersistentQuery* reader, c
   add_lost_columns(table, reader, found);
   const std::vector<ConnectorGap> gaps = session_.backend.captures.gaps_of(table.topic);
   if (gaps.empty()) return;
+  // That error has the cause.
+  if (const DefinitionPtr it = session_.backend.captures.definition_of(table.topic);
+      it && it->table.is_dropped && table.has_envelope)
+    return;
   const ColumnNames columns =
       table.has_envelope ? ColumnNames(event_columns(table, columns_used(table, reader, 0))) : std::nullopt;
   // A query has no row from an earlier topic with this name.
@@ -490,6 +494,11 @@ SqlResult<std::string> AnswerCheck::while_pushing() {
     const SourcePtr present = session_.engine().catalog().find_source(source->name);
     if (source->derived && (!present || present->topic != source->topic))
       return invalid(fmt::format("The query has ended, because {} was dropped.", quote_identifier(source->name)));
+    if (!source->has_envelope) continue;
+    if (const std::string column = find_changed_column(*source, named_columns(select_.get()), session_.engine());
+        !column.empty())
+      return invalid(fmt::format("The query has ended, because the database has changed or dropped {} of {}.",
+                                 quote_identifier(column), quote_identifier(source->name)));
   }
   since_.reset();
   is_push_ = true;

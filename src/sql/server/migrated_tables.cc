@@ -29,6 +29,22 @@ std::string migration_failure(const Session& session, const PersistentQuery& que
                      quote_identifier(change.table));
 }
 
+std::string find_changed_column(const Source& table, const std::optional<std::set<std::string>>& names,
+                                const Engine& engine) {
+  const SourcePtr present = engine.present_form_of(table);
+  if (!present || present->described.empty()) return {};
+  for (const Column& column : table.columns) {
+    const Column* now = present->find(column.name);
+    const bool is_same = now != nullptr && is_same_column(*now, column) && now->role == column.role &&
+                         now->type == column.type && now->type.database_type().kind == column.type.database_type().kind;
+    if (!is_same && (column.role == ColumnRole::key || !names || names->contains(column.name))) return column.name;
+  }
+  for (const Column& key : present->columns_of(RecordPart::key))
+    if (const Column* before = table.find(key.name); before == nullptr || before->role != ColumnRole::key)
+      return key.name;
+  return {};
+}
+
 void await_present_columns(Session& session, const Query& query) {
   constexpr kafka::Milliseconds rebuild_check{10};
   if (property_or(session.overrides, recency_property, "") != "true" || session.read_point->held() ||

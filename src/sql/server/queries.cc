@@ -112,7 +112,6 @@ class QueryRequest {
     HW_TRY(check_named_sources(session_, statement_));
     properties_ = session_.properties();
     open_->is_pull = query.emit == Emit::none;
-    if (open_->is_pull && !is_forwarded()) await_present_columns(session_, query);
     if (session_.system) {
       with_system_ = session_.system->catalog_for(query, session_.engine().catalog());
       if (std::ranges::any_of(with_system_.sources, [](const auto& it) { return it.second->is_system; }))
@@ -497,6 +496,20 @@ class QueryRequest {
   OpenQueryPtr open_ = std::make_shared<OpenQuery>();  // null once a task has it
 };
 
+SqlResult<void> run_request(Session& session, const Statement& statement, const Json& body,
+                            const ResultFormat& format) {
+  const std::int64_t sequence = session.state->sequence;
+  if (statement.kind == StatementKind::select && statement.query->emit == Emit::none)
+    await_present_columns(session, *statement.query);
+  if (!statement.expands_views || session.state->sequence == sequence)
+    return QueryRequest(session, statement, body, format).run();
+  // A plain view may read its table's columns by other names now.
+  HW_ASSIGN(Statement present,
+            parse_statement({statement.text, statement.start}, nullptr, session.engine().catalog().view_lookup()));
+  set_session_zone(present, statement.query->session_zone);
+  return QueryRequest(session, present, body, format).run();
+}
+
 }  // namespace
 
 void run_query(Backend& backend, const http::ExchangePtr& exchange) {
@@ -528,7 +541,7 @@ void run_query(Backend& backend, const http::ExchangePtr& exchange) {
     for (const auto& [name, value] : (*body)["sessionSettings"].members()) settings[name] = value.text();
     result = open_system_catalog(*session, *statement, settings);
   }
-  if (result) result = QueryRequest(*session, *statement, *body, *format).run();
+  if (result) result = run_request(*session, *statement, *body, *format);
   if (result) return;
   if (statement) audit(*session, *statement, &result.error());
   exchange->respond(statement_error(result.error(), texts->front().text));
@@ -547,7 +560,7 @@ void set_session_zone(Statement& statement, const std::string& zone) {
 }
 
 SqlResult<void> run_select(Session& session, const Statement& statement, const ResultFormat& format) {
-  const SqlResult<void> result = QueryRequest(session, statement, Json(), format).run();
+  const SqlResult<void> result = run_request(session, statement, Json(), format);
   if (!result) audit(session, statement, &result.error());
   return result;
 }

@@ -5,6 +5,7 @@ import unittest
 from tests.harness.connect.connect_api import cluster_settings, create
 from tests.harness.databases.mysql import MARIADB, MySql
 from tests.harness.databases.postgres import PASSWORD, PROGRAMS, USER, Postgres
+from tests.harness.waiting import PATIENCE
 from tests.sql.support.converters import avro_converters
 from tests.sql.support.postgres_client import Client
 from tests.sql.support.postgres_port import PostgresTest
@@ -50,7 +51,7 @@ class MigrationsTest(PostgresTest, TopicsTest):
         self.names |= renamed
         inner = {name: VIEWS[name].format(**self.names) for name in ("codes", "plain")}
         queries = {name: select.format(**self.names, **inner) for name, select in self.views.items()}
-        for name, select in ({"orders": "SELECT * FROM orders"} | queries).items():
+        for name, select in ({"plain": queries["plain"], "orders": "SELECT * FROM orders"} | queries).items():
             rows = self.ours.query(f"SELECT * FROM {name}")
             self.assertCountEqual(rows, self.rows_of(select), f"{name} after {script}")
 
@@ -87,7 +88,10 @@ class Names(PostgresMigrationsTest):
         self.ours.query("CREATE MATERIALIZED VIEW later AS SELECT town, city FROM orders")
         self.views["later"] = "SELECT town, city FROM orders"
         del self.views["births"]
+        pushing = self.open_psql("SELECT born FROM orders EMIT CHANGES")
+        self.wait_for_push_queries(1)
         self.migrate("ALTER TABLE orders DROP born")
+        self.assertIn("has changed or dropped BORN of ORDERS", pushing.communicate(timeout=PATIENCE)[0])
         self.assert_fails("SELECT born FROM orders", "BORN")
         self.assert_fails("SELECT * FROM births", "which the database no longer has")
         self.server.stop()

@@ -295,7 +295,7 @@ class OtherSources(StalenessTest):
         self.assertNotIn("will not warn", self.declare("t", "v INT", topic, "SOURCE"))
         self.await_answer("SELECT v FROM t", ["1"])
         database.sql("RENAME TABLE t TO u")
-        self.await_failure("SELECT v FROM t", "has not captured T")
+        self.await_failure("SELECT v FROM t", "T is gone")
         database.stop()
         self.await_failure("SELECT v FROM t", "cannot reach its database")
 
