@@ -35,7 +35,7 @@ highwater_module(connect/runtime/cluster COLD
 highwater_module(connect/connectors/capture
   DEPS client/library common/foundation/crypto common/foundation/json common/foundation/regex common/http connect/api serde/cdc serde/plain
   TEST_DEPS connect/connectors/table_copy
-  COLD_FILES options signal_topic signals stored_filters validation)
+  COLD_FILES options signal_topic signals stated_ids stored_filters validation)
 highwater_module(connect/connectors/origins DEPS common/foundation/crypto common/http connect/api serde/cdc)
 highwater_module(connect/connectors/table_copy DEPS common/http connect/api connect/connectors/origins serde/cdc)
 highwater_module(connect/connectors/iceberg/table PARSER

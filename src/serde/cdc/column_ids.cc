@@ -29,6 +29,12 @@ ColumnIds::ColumnIds(const Json& stored) {
     columns_.push_back({item.at(1).text(), item.at(item.size() > 2 ? 2 : 1).text(), item.at(0).as_int().value_or(0)});
 }
 
+ColumnIds ColumnIds::with(const OtherIds& ids) {
+  ColumnIds known;
+  for (const auto& [name, id] : ids) known.columns_.push_back({name, id});
+  return known;
+}
+
 Json ColumnIds::to_json() const {
   Json stored = Json::array();
   for (const Column& column : columns_) {

@@ -35,6 +35,8 @@ class ColumnIds {
 
   ColumnIds() = default;
   explicit ColumnIds(const Json& stored);
+  // Knows only these columns.
+  static ColumnIds with(const OtherIds& ids);
   Json to_json() const;
 
   // `present` are all columns of the table now.

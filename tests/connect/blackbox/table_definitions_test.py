@@ -180,13 +180,20 @@ class Definitions(VerifyTest):
                              f"ALTER TABLE {name} RENAME TO old_{name}; ALTER TABLE next_{name} RENAME TO {name}")
         self.definition(topic, lambda one: "envelope" in one and "b" in fields_of(one["envelope"]))
         self.assertEqual(self.check(server, name, topic)[0], {"c": "a", "b": "b#2"})
+        for resets in True, False:
+            self.lab.worker.put(f"/connectors/{name}/stop")
+            wait_for_states(self.lab.worker, name, "STOPPED")
+            if resets:
+                self.assertEqual(self.lab.worker.delete(f"/connectors/{name}/offsets").status, 200)
+            self.lab.worker.put(f"/connectors/{name}/resume")
+            self.assertEqual(self.check(server, name, topic)[0], {"c": "a", "b": "b#2"})
         self.run_sql(server, f"DROP TABLE {name}")
         self.assertTrue(self.present(name, topic)[0]["dropped"])
 
-    def test_postgres_keeps_ids_over_a_stop_and_a_swap(self):
+    def test_postgres_keeps_ids_over_a_stop_a_swap_and_a_reset(self):
         self.outlast_stop(self.postgres, "pg_stop")
 
-    def test_mysql_keeps_ids_over_a_stop_and_a_swap(self):
+    def test_mysql_keeps_ids_over_a_stop_a_swap_and_a_reset(self):
         self.outlast_stop(self.mysql, "my_stop")
 
     def test_later_and_empty_tables_get_their_topics(self):

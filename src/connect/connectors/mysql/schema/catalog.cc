@@ -104,7 +104,7 @@ class Interpreter {
     if (all.size() > catalog_.entries_.size() + max_gone_tables)
       std::erase_if(all, [&](const auto& one) { return !catalog_.entries_.contains(one.first); });
     std::shared_ptr<const cdc::ColumnIds>& known = all[lookup_id(server_, table.id)];
-    cdc::ColumnIds ids = known ? *known : cdc::ColumnIds();
+    cdc::ColumnIds ids = known ? *known : cdc::ColumnIds::with(session_.column_ids);
     ids.follow(columns);
     known = std::make_shared<const cdc::ColumnIds>(std::move(ids));
   }

@@ -46,6 +46,7 @@ struct Session {
   bool failed = false;              // the query event has an error code
   // A TINYINT that is redefined as BOOLEAN stays one, so that its field keeps its type. Older histories lack this.
   bool keeps_tinyint = false;
+  cdc::OtherIds column_ids = {};  // for the table that it creates, from before the history began
 };
 
 struct TableChange {

@@ -43,6 +43,7 @@ Result<HistoryRecord> HistoryRecord::parse(std::string_view text) {
   record.session.server_charset = own["character_set_server"].text();
   record.session.failed = own["failed"].as_bool().value_or(false);
   record.session.keeps_tinyint = own["keeps_tinyint"].as_bool().value_or(false);
+  for (const auto& [name, id] : own["column_ids"].members()) record.session.column_ids[name] = id.text();
   return record;
 }
 
@@ -54,14 +55,18 @@ std::string HistoryRecord::text(std::int64_t now_ms, Json table_changes) const {
   json.add("databaseName", session.database);
   json.add("ddl", ddl);
   json.add("tableChanges", std::move(table_changes));
-  json.add("highwater", Json::object({{"previous", history_id_text(previous.value_or(no_history))},
-                                      {"release", release},
-                                      {"server", server},
-                                      {"sql_mode", session.sql_mode},
-                                      {"explicit_defaults_for_timestamp", session.explicit_defaults_for_timestamp},
-                                      {"character_set_server", session.server_charset},
-                                      {"failed", session.failed},
-                                      {"keeps_tinyint", session.keeps_tinyint}}));
+  Json& own =
+      json.add("highwater", Json::object({{"previous", history_id_text(previous.value_or(no_history))},
+                                          {"release", release},
+                                          {"server", server},
+                                          {"sql_mode", session.sql_mode},
+                                          {"explicit_defaults_for_timestamp", session.explicit_defaults_for_timestamp},
+                                          {"character_set_server", session.server_charset},
+                                          {"failed", session.failed},
+                                          {"keeps_tinyint", session.keeps_tinyint}}));
+  Json ids = Json::object();
+  for (const auto& [name, id] : session.column_ids) ids.add(name, id);
+  if (ids.size() > 0) own.add("column_ids", std::move(ids));
   return json.dump();
 }
 

@@ -6,6 +6,7 @@
 
 #include "common/foundation/base/try.h"
 #include "connect/connectors/capture/remedies.h"
+#include "connect/connectors/capture/stated_ids.h"
 #include "connect/connectors/mysql/schema/names.h"
 #include "connect/connectors/mysql/source/labels.h"
 
@@ -28,7 +29,9 @@ TaskResult<> Schemas::reset(const Definitions& definitions, const Position& posi
   tables_.clear();
   history_.start_anew();
   if (!options_.reads_whole_binlog) complete_from_ = Coordinates();
-  for (const auto& [id, definition] : definitions) HW_TRY(add(id, definition.ddl, position));
+  HW_ASSIGN(const capture::StatedIds stated, capture::read_stated_ids(options_, context_));
+  for (const auto& [id, definition] : definitions)
+    HW_TRY(add(id, definition.ddl, position, value_or_default(stated, id.to_string())));
   return history_.flush();
 }
 
@@ -86,8 +89,10 @@ TaskResult<> Schemas::check_topics() {
   return {};
 }
 
-TaskResult<> Schemas::add(const TableId& id, const std::string& ddl, const Position& position) {
-  const mysql_schema::Session session{.database = id.database, .server_charset = server_.dialect.charset};
+TaskResult<> Schemas::add(const TableId& id, const std::string& ddl, const Position& position,
+                          const cdc::OtherIds& column_ids) {
+  const mysql_schema::Session session{
+      .database = id.database, .server_charset = server_.dialect.charset, .column_ids = column_ids};
   const auto effect = catalog_.apply(ddl, session);
   if (!id.table.empty() && options_.reads(id) && !catalog_.find(id))
     return fatal(fmt::format("The definition of {} cannot be read: {}", id.to_string(),

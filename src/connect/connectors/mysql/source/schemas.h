@@ -60,7 +60,8 @@ class Schemas {
   void disconnect() { connection_.reset(); }
 
  private:
-  TaskResult<> add(const TableId& id, const std::string& ddl, const Position& position);
+  TaskResult<> add(const TableId& id, const std::string& ddl, const Position& position,
+                   const cdc::OtherIds& column_ids = {});
   TaskResult<> fetch(const TableId& id, const Position& position);
   TaskResult<> fetch_database(const std::string& name, const Position& position);
   TaskResult<> fetch_labels(const TableId& id, const mysql_schema::Column& column, const Position& position);

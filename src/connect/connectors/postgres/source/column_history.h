@@ -25,6 +25,8 @@ class ColumnHistory {
   void forget(const std::function<bool(const std::string& table)>& is_unknown);
 
   void load(const std::string& table, const Json& stored);
+  // For a table that the offset lacks.
+  void adopt(const std::string& table, const cdc::OtherIds& ids) { entries_[table] = {0, cdc::ColumnIds::with(ids)}; }
   Json to_json(const std::string& table) const;
   // Whether to_json() has changed for a table since the last call.
   bool take_changed() { return std::exchange(has_changed_, false); }

@@ -11,6 +11,7 @@
 #include "connect/connectors/capture/progress.h"
 #include "connect/connectors/capture/remedies.h"
 #include "connect/connectors/capture/signal_topic.h"
+#include "connect/connectors/capture/stated_ids.h"
 #include "connect/connectors/postgres/source/change_stream.h"
 #include "connect/connectors/postgres/source/log_end.h"
 #include "connect/connectors/postgres/source/obstacles.h"
@@ -67,6 +68,8 @@ class ChangeSource final : public CaptureTask {
       watch_.load(offset);
     } else {
       incremental_.forget_transactions();
+      HW_ASSIGN(const capture::StatedIds stated, capture::read_stated_ids(options_, context_));
+      for (const auto& [table, ids] : stated) history_.adopt(table, ids);
     }
     bool has_gap = false;
     if (stored) {
