@@ -168,9 +168,9 @@ class Gaps(CaptureTest):
         self.database.run("CREATE TABLE kept (id int PRIMARY KEY, n int, s varchar(3)); INSERT INTO kept VALUES (1, 1, 'a')")
         self.stream("kept", config=TRUNCATES)
         self.stream("warned", "public.kept")
-        self.database.run("ALTER TABLE kept ALTER n SET NOT NULL, ALTER s TYPE varchar(9), ADD spare int")
+        self.database.run("ALTER TABLE kept ALTER n SET NOT NULL, ALTER s TYPE varchar(9)")
         known = self.offset("kept")["table_ids"]
-        self.database.run("ALTER TABLE kept ADD other int, DROP spare")
+        self.database.run("BEGIN; ALTER TABLE kept ADD other int, ADD spare int; ALTER TABLE kept DROP spare; COMMIT")
         self.lab.wait("the next check", lambda: self.offset("kept")["table_ids"] != known)
         self.assertNotIn("public.kept has rows that were not sent", self.lab.worker.output)
         for count, change in enumerate(("ALTER n TYPE int USING n + 1", "RENAME n TO m", "ADD a inet DEFAULT '::1'", "DROP s, ADD s int"), 3):
