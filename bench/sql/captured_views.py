@@ -48,8 +48,9 @@ class Lab:
         self.deployment.execute("".join(f"DROP TABLE {table} CASCADE;" for table in tables))
         time.sleep(SETTLING_SECONDS)
 
-    def declare(self, tables: Sequence[str]) -> None:
+    def fill_with_tables(self, tables: Sequence[str], views: Mapping[str, str]) -> None:
         self.deployment.execute("".join(f"CREATE TABLE {table} WITH (kafka_topic='db.public.{table}', format='AVRO', envelope='DEBEZIUM');" for table in tables))
+        self.fill_views(views)
 
     def await_views(self, views: Mapping[str, str]) -> None:
         """A view has no answer before it has filled, so one row shows that."""
@@ -90,7 +91,7 @@ class Lab:
 
     def compare(self, name: str, tables: Sequence[str], views: Mapping[str, str]) -> None:
         peer = self.peer_seconds(tables, views)
-        own = self.own_seconds(lambda: (self.declare(tables), self.fill_views(views)))
+        own = self.own_seconds(lambda: self.fill_with_tables(tables, views))
         print(f"| {name}, with the tables | {own:.2f} s | {peer:.2f} s | {own / peer:.1f} |", flush=True)
 
     def join(self) -> None:
@@ -124,7 +125,7 @@ class Lab:
         def fill_time(number: int) -> float:
             return self.own_seconds(lambda: self.fill_views(sums("busy", range(number, number + 1))))
 
-        first = self.own_seconds(lambda: (self.declare(["busy"]), self.fill_views(sums("busy", range(1)))))
+        first = self.own_seconds(lambda: self.fill_with_tables(["busy"], sums("busy", range(1))))
         second = fill_time(1)
         print(f"| a view of {COPIES['busy']:,} rows, with the table; of the stored table | {first:.2f} s; {second:.2f} s | | |", flush=True)
         for _ in range(updates):
@@ -154,7 +155,7 @@ def main() -> None:
         if "join" in options.parts:
             lab.join()
         if "small" in options.parts:
-            lab.small_views(*options.views, options.rate, options.seconds)
+            lab.small_views(options.views[0], options.views[1], options.rate, options.seconds)
         if "history" in options.parts:
             lab.history(options.updates, options.pause)
 

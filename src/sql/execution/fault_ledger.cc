@@ -27,6 +27,13 @@ std::string input_topic_id(streams::Task& task, std::string_view topic) {
   return {};
 }
 
+// The place of a captured table's row in its internal topic would tell a user nothing.
+bool is_shared_row(const streams::Task& task, const kafka::Received& record) {
+  return std::ranges::any_of(task.plan().graph.topics, [&](const streams::TopicSpec& topic) {
+    return topic.uncompacted_ms > 0 && topic.name == record.topic;
+  });
+}
+
 }  // namespace
 
 struct FaultLedger::Unclaimed {
@@ -90,7 +97,7 @@ void FaultLedger::claim(streams::Task& task, const kafka::Received* record) {
       continue;
     }
     if (fault.kind == Fault::Kind::record) fault.topic_id = input_topic_id(task, fault.topic);
-    if (fault.place.empty() && record != nullptr)
+    if (fault.place.empty() && record != nullptr && !is_shared_row(task, *record))
       fault.place = input_place(record->topic, record->partition, record->offset);
     faults.add(std::move(fault));
   }

@@ -3,10 +3,13 @@
 #include <fmt/core.h>
 
 #include <algorithm>
+#include <deque>
 #include <set>
+#include <unordered_map>
 #include <utility>
 
 #include "common/foundation/base/whole_number.h"
+#include "sql/execution/combined_changes.h"
 #include "sql/execution/fault_ledger.h"
 #include "sql/formats/change_event_format.h"
 #include "sql/formats/internal_format.h"
@@ -20,6 +23,8 @@ using streams::TaskContext;
 
 constexpr std::size_t shape_id_bytes = 8;
 constexpr std::size_t record_reserve_bytes = 256 << 10;  // for the framing, and compression that adds bytes
+// A commit releases them all at once, which a join must queue.
+constexpr std::size_t max_held_updates = 4096, max_held_bytes = 2 << 20;
 constexpr std::int64_t notice_period_ms = 86'400'000;
 // The second byte of a control key.
 constexpr char shape_tag = 's', replacement_tag = 'r', deletion_tag = 'd', birth_tag = 'b';
@@ -110,24 +115,58 @@ class SharedReader {
         width_(shared.read.columns.size()),
         time_place_(static_cast<std::size_t>(std::ranges::find(shared.read.columns, "ROWTIME", &Column::name) -
                                              shared.read.columns.begin())),
-        new_(width_) {}
+        holds_updates_(combines_per_commit(context_.task())),
+        new_(width_) {
+    context_.on_flush([this] {
+      while (!held_.empty()) release_one();
+    });
+  }
 
+  // An update waits for a later one of its row, so the history that compaction has left is not decoded.
   void process(const Event& event) {
-    const std::string_view key = text_at(event.key);
-    if (is_control_key(key)) return control(key, text_at(event.value));
-    stored_ = get(key);
-    const ReadEntry before = ReadEntry::of(stored_);
-    ReadEntry after{.timestamp = event.timestamp};
-    if (event.value != nullptr) {
-      const bool is_usable = read(text_at(event.value), after);
-      // The earlier version stays. Deletions would empty a sink's table as soon as the database changes a column.
-      if (!is_usable) after.row = before.row;
+    const std::string_view key = text_at(event.key), value = text_at(event.value);
+    if (is_control_key(key)) return control(key, value);
+    key_ = key;
+    auto held = held_.find(key_);
+    if (held == held_.end()) {
+      stored_ = get(key);
+      if (stored_.empty() || !holds_updates_) return apply(key, value, event.timestamp);
+      held = held_.try_emplace(key_).first;
+      held_bytes_ += key.size();
+      order_.push_back(&*held);
     }
+    held_bytes_ += value.size() - held->second.value.size();
+    held->second.value = value;
+    held->second.timestamp = event.timestamp;
+    while (held_.size() > max_held_updates || held_bytes_ > max_held_bytes) release_one();
+  }
+
+ private:
+  struct Update {
+    std::string value;
+    std::int64_t timestamp = 0;
+  };
+  using Updates = std::unordered_map<std::string, Update>;
+
+  void release_one() {
+    const auto held = held_.extract(order_.front()->first);
+    order_.pop_front();
+    held_bytes_ -= held.key().size() + held.mapped().value.size();
+    stored_ = get(held.key());
+    apply(held.key(), held.mapped().value, held.mapped().timestamp);
+  }
+
+  // stored_ has the key's entry. An empty value deletes.
+  void apply(std::string_view key, std::string_view value, std::int64_t timestamp) {
+    const ReadEntry before = ReadEntry::of(stored_);
+    ReadEntry after{.timestamp = timestamp};
+    // The earlier version stays. Deletions would empty a sink's table as soon as the database changes a column.
+    if (!value.empty() && !read(value, after)) after.row = before.row;
     if (after.row == before.row && after.failure == before.failure && after.place == before.place) return;
     if (!after.failure.empty()) report(after, ProcessingError::Span::begins);
     if (!before.failure.empty()) report(before, ProcessingError::Span::ends);
     bytes_.clear();
-    if (event.value != nullptr) after.append_to(bytes_);
+    if (!value.empty()) after.append_to(bytes_);
     put(key, bytes_);
     if (after.row == before.row) return;
     if (!before.row.empty() && !decode_internal(before.row, width_, old_))
@@ -136,7 +175,6 @@ class SharedReader {
             {&no_key_, before.row.empty() ? nullptr : &old_, after.row.empty() ? nullptr : &new_, after.timestamp});
   }
 
- private:
   std::string_view get(std::string_view key) { return text_at(store_.get(&key)); }
   void put(std::string_view key, std::string_view value) { store_.put(&key, value.empty() ? nullptr : &value); }
 
@@ -201,10 +239,14 @@ class SharedReader {
   ProcessingLog log_;
   std::size_t width_;
   std::size_t time_place_;
+  bool holds_updates_;
+  Updates held_;
+  std::deque<const Updates::value_type*> order_;  // the oldest first
+  std::size_t held_bytes_ = 0;
   std::string shape_id_;  // of match_
   ShapeMatch match_;
   ValueFailure failure_;
-  std::string stored_, encoded_, bytes_;
+  std::string key_, stored_, encoded_, bytes_;
   const Row no_key_;
   Row old_, new_;
 };

@@ -172,7 +172,9 @@ void PersistentQueries::update(Entry& entry, Wanted wanted) {
 
 PersistentQueries::Entries::iterator PersistentQueries::terminate(Entries::iterator entry, const LogState& state) {
   const std::string id = entry->first.first;
-  terminated_.emplace_back(entry->second.supervisor)->terminate(!state.engine.queries().contains(id));
+  using enum QuerySupervisor::Ending;
+  terminated_.emplace_back(entry->second.supervisor)
+      ->terminate(state.engine.queries().contains(id) ? replaced : dropped);
   const auto next = entries_.erase(entry);
   if (const auto other = entries_.lower_bound({id, 0}); other == entries_.end() || other->first.first != id)
     holds_.erase(id);

@@ -173,9 +173,9 @@ void QuerySupervisor::apply_pause() {
   if (!is_outdated(running_->plan)) running_->application.resume();
 }
 
-void QuerySupervisor::terminate(bool is_last) {
+void QuerySupervisor::terminate(Ending ending) {
   const std::lock_guard lock(mutex_);
-  is_last_ = is_last;
+  ending_ = ending;
   is_terminated_ = true;
   supervisor_.set_target(supervisor::Target::stopped);
   task_.wake();
@@ -397,7 +397,7 @@ void QuerySupervisor::release(Lock& lock) {
 // The brokers refuse this until the last server has left the group.
 Milliseconds QuerySupervisor::delete_state(Lock& lock) {
   const PersistentQuery query = query_;
-  const bool is_last = is_last_;
+  const bool is_dropped = ending_ == Ending::dropped;
   const bool is_first = !deletion_deadline_;
   const Instant deadline = deletion_deadline_.value_or(io::deadline_after(deletion_limit));
   deletion_deadline_ = deadline;
@@ -412,7 +412,7 @@ Milliseconds QuerySupervisor::delete_state(Lock& lock) {
       topology ? streams::Application::delete_cluster_state(topology->graph, config, settings_.runtime)
                : std::unexpected(kafka::Error{.text = topology.error().text});
   if (deleted) deleted = delete_staging_topic(settings_, query);
-  if (deleted && is_last) deleted = delete_rows_topic(settings_, query);
+  if (deleted && is_dropped) deleted = delete_rows_topic(settings_, query);
   lock.lock();
   if (!deleted && !is_stopping_ && !io::has_passed(deadline)) return deletion_retry;
   if (deleted) {

@@ -112,8 +112,8 @@ class QuerySupervisor {
   void set_writers(const streams::Writers& writers);
   // Restarts the query.
   void set_cut_role(streams::CutRole role);
-  // `is_last` says that no successor takes over.
-  void terminate(bool is_last);
+  enum class Ending : bool { replaced, dropped };
+  void terminate(Ending ending);
   // Begins to close the query, and keeps its state. Does not wait.
   void stop();
   // The same, and waits. It needs no free thread of the pool.
@@ -182,7 +182,7 @@ class QuerySupervisor {
   bool has_moved_keys_ = false;
   std::optional<Instant> deletion_deadline_;  // once the local state is deleted
   bool is_terminated_ = false;
-  bool is_last_ = false;
+  Ending ending_ = Ending::replaced;
   bool is_stopping_ = false;
   bool is_finished_ = false;
   kafka::Task task_;
