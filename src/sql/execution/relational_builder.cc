@@ -155,10 +155,14 @@ class RelationalBuilder final : public StepBuilder {
     return {add_row_join(it, sides[0], sides[1], operators())};
   }
 
-  StepOutput add(const UnionStep&, const Step& step) const {
+  std::vector<StepInput> all_rows(const Step& step) const {
     std::vector<StepInput> inputs;
     for (std::size_t side = 0; side < step.inputs.size(); ++side) inputs.push_back(rows(step, side));
-    return {add_union(inputs, graph_)};
+    return inputs;
+  }
+  StepOutput add(const UnionStep&, const Step& step) const { return {add_union(all_rows(step), graph_)}; }
+  StepOutput add(const RecursionStep& it, const Step& step) const {
+    return {add_recursion(it, all_rows(step), operators())};
   }
 
   StepOutput add(const RankStep& it, const Step& step) const {

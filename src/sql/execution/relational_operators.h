@@ -58,6 +58,8 @@ streams::NodeId add_clock(const ClockStep& step, const StepInput& input, const O
 streams::NodeId add_windows(const WindowsStep& step, const StepInput& input, const OperatorContext& context);
 streams::NodeId add_explode(const ExplodeStep& step, const StepInput& input, const OperatorContext& context);
 streams::NodeId add_union(std::span<const StepInput> inputs, streams::Graph& graph);
+streams::NodeId add_recursion(const RecursionStep& step, std::span<const StepInput> inputs,
+                              const OperatorContext& context);
 streams::NodeId add_identity(const IdentityStep& step, const StepInput& input, const OperatorContext& context);
 
 // Computes the values of ORDER BY.

@@ -135,7 +135,9 @@ std::optional<TimeSkew> time_skew(const RelationNode& node, const Expr& time) {
 
 std::optional<WindowBound> find_window_bound(const RelationNode& node, const Expr& column) {
   const std::optional<Slot> slot = node.row.find(column);
-  if (!slot || node.inputs.empty() || operation_of<Node::Union>(node) != nullptr) return std::nullopt;
+  if (!slot || node.inputs.empty() || operation_of<Node::Union>(node) != nullptr ||
+      operation_of<Node::Recursion>(node) != nullptr)
+    return std::nullopt;
   const Node& input = *node.inputs[0];
   if (const auto* project = operation_of<Node::Project>(node)) {
     const ExprPtr& expr = project->columns[slot->index];

@@ -35,7 +35,7 @@ std::string_view Step::name() const {
   constexpr std::string_view names[] = {"SOURCE",   "REKEY",     "REPARTITION", "TABLE",    "JOIN",    "FILTER",
                                         "FLAT_MAP", "AGGREGATE", "PROJECT",     "TABLE",    "ROWTIME", "EXCHANGE",
                                         "LATEST",   "JOIN",      "AGGREGATE",   "RANK",     "RESULT",  "OVER",
-                                        "WINDOWS",  "UNION",     "TIME_FILTER", "IDENTITY", "CLOCK"};
+                                        "WINDOWS",  "UNION",     "TIME_FILTER", "IDENTITY", "CLOCK",   "RECURSION"};
   static_assert(std::size(names) == std::variant_size_v<Operation>);
   return names[operation.index()];
 }

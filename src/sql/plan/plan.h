@@ -91,10 +91,10 @@ struct Partitioning {
 };
 
 struct Step {
-  using Operation =
-      std::variant<ReadStep, RekeyStep, RepartitionStep, TableStep, JoinStep, FilterStep, ExplodeStep, AggregateStep,
-                   ProjectStep, ChangesStep, RowtimeStep, ExchangeStep, LatestStep, RowJoinStep, GroupStep, RankStep,
-                   ResultStep, OverStep, WindowsStep, UnionStep, TimeFilterStep, IdentityStep, ClockStep>;
+  using Operation = std::variant<ReadStep, RekeyStep, RepartitionStep, TableStep, JoinStep, FilterStep, ExplodeStep,
+                                 AggregateStep, ProjectStep, ChangesStep, RowtimeStep, ExchangeStep, LatestStep,
+                                 RowJoinStep, GroupStep, RankStep, ResultStep, OverStep, WindowsStep, UnionStep,
+                                 TimeFilterStep, IdentityStep, ClockStep, RecursionStep>;
 
   Operation operation;
   std::vector<std::size_t> inputs;

@@ -48,7 +48,7 @@ SqlResult<BoundQuery> resolve_recursion(const Relation& relation, const Relation
     if (names.size() < relation.column_names.size()) column.name = relation.column_names[names.size()];
     columns.push_back(std::exchange(column.expr, names.emplace_back(make_column("", column.name))));
   }
-  RelationNode node;
+  RelationNode node{.changes = context.use != QueryUse::pull};
   HW_ASSIGN(node.inputs.emplace_back(), project_relation(first.input, columns, names, context));
   node.row = node.inputs[0]->row;
 
@@ -68,7 +68,7 @@ SqlResult<RelationPtr> iteration_relation(const Relation& relation, const Relati
   const RecursiveName* name = context.recursion;
   while (name != nullptr && name->name != relation.name) name = name->outer;
   if (name == nullptr) return not_recursive(relation);
-  RelationNode node{.operation = name->last};
+  RelationNode node{.operation = name->last, .changes = context.use != QueryUse::pull};
   node.row.add(relation.alias, name->columns);
   return share(std::move(node));
 }

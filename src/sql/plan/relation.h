@@ -139,8 +139,8 @@ struct RelationNode {
   // The row has some expressions over the input, and then a generated key.
   struct Identity {};
 
-  // The rest is only in pull queries.
-  // Runs inputs[1] for each row of inputs[0], and appends the values of its one column as an ARRAY.
+  // Only in a pull query. Runs inputs[1] for each row of inputs[0], and appends the values of its one column as an
+  // ARRAY.
   struct Apply {
     Exprs arguments;  // over inputs[0]
     Exprs values;     // the ExprKind::outer_value of each argument

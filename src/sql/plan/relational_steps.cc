@@ -42,6 +42,17 @@ bool ignores_ttl(const RelationNode& node) {
   return rank != nullptr && rank->ignores_ttl;
 }
 
+bool reads_iteration(const RelationNode& node, const RelationNode::Iteration& last) {
+  if (const auto* own = std::get_if<RelationNode::Iteration>(&node.operation)) return own->rows == last.rows;
+  return std::ranges::any_of(node.inputs, [&](const RelationPtr& input) { return reads_iteration(*input, last); });
+}
+
+std::unexpected<Error> unsupported_iteration() {
+  return invalid(
+      "In a materialized view, the SELECT that repeats can only filter, join and compute columns from the recursive "
+      "rows. Move DISTINCT, groups and NOW() to the outer query, or use CREATE VIEW.");
+}
+
 class StepBuilder {
  public:
   // The output of the steps so far.
@@ -131,7 +142,7 @@ class StepBuilder {
     return flow;
   }
 
-  // Rekey belongs to ksqlDB's rules, and Sort, OneRow, Apply and recursions to pull queries.
+  // Rekey belongs to ksqlDB's rules, and Sort, OneRow and Apply to pull queries.
   static SqlResult<Flow> build(const auto&, const RelationNode&, const Exprs&) {
     return invalid("The query has an operator that cannot run continuously.");
   }
@@ -413,6 +424,96 @@ class StepBuilder {
     flow.row = node.row;
     add(flow, step);
     return flow;
+  }
+
+  // A recursion's step so far. What does not depend on its last iteration is an input.
+  struct Iterations {
+    const RelationNode::Iteration& last;
+    RecursionStep step;
+    std::vector<std::size_t> inputs;
+  };
+
+  SqlResult<Flow> build(const RelationNode::Recursion& recursion, const RelationNode& node, const Exprs&) {
+    Iterations all{recursion.last, {.store = next_name("recursion"), .is_distinct = recursion.is_distinct}, {}};
+    const Exprs columns = node.row.expressions();
+    HW_TRY(add_input(all, *node.inputs[0], columns));
+    HW_TRY(add_stages(all, *node.inputs[1], columns));
+    std::vector<Type> types;
+    for (std::size_t i = 0; recursion.is_distinct && i < node.row.size(); ++i) types.push_back(node.row.type(i));
+    HW_ASSIGN(all.step.distinct_keys, bind_equality_keys(types, context_.rules.expressions));
+    Flow flow{.steps = all.inputs, .row = node.row, .changes = true};
+    add(flow, std::move(all.step), recursion.is_distinct ? "UNION" : "UNION ALL");
+    return flow;
+  }
+
+  SqlResult<Layout> add_input(Iterations& all, const RelationNode& node, const Exprs& wanted) {
+    HW_ASSIGN(const Flow flow,
+              gather(node, {}, wanted, {.topic = fmt::format("{}-{}", all.step.store, all.inputs.size())}));
+    all.inputs.push_back(flow.steps[0]);
+    return flow.row;
+  }
+
+  // Returns the row after them, which has at least the entries that `wanted` reads.
+  SqlResult<Layout> add_stages(Iterations& all, const RelationNode& node, const Exprs& wanted) {
+    using Kind = RecursionStage::Kind;
+    const Exprs used = used_entries(node.row, wanted);
+    if (std::holds_alternative<RelationNode::Iteration>(node.operation)) return node.row;
+    if (const auto* join = std::get_if<RelationNode::Join>(&node.operation))
+      return add_join_stage(all, *join, node, used);
+    RecursionStage stage;
+    Layout row;
+    if (const auto* filter = std::get_if<RelationNode::Filter>(&node.operation)) {
+      HW_ASSIGN(row, add_stages(all, *node.inputs[0], joined(used, {filter->condition})));
+      HW_ASSIGN(stage.condition, bind_predicate(*filter->condition, context_.scope(row), filter->clause));
+    } else if (const auto* project = std::get_if<RelationNode::Project>(&node.operation)) {
+      Exprs columns;
+      for (const std::size_t index : node.row.used_by(used)) {
+        if (!columns.emplace_back(project->columns[index])) return unsupported_iteration();
+        row.add(node.row.expr(index), node.row.type(index));
+      }
+      HW_ASSIGN(const Layout input, add_stages(all, *node.inputs[0], columns));
+      HW_ASSIGN(stage.values, bind_all(columns, input));
+      stage.kind = Kind::project;
+    } else if (const auto* explode = std::get_if<RelationNode::Explode>(&node.operation)) {
+      HW_ASSIGN(row, add_stages(all, *node.inputs[0], joined(used, explode->calls)));
+      for (const ExprPtr& call : explode->calls) {
+        HW_ASSIGN(stage.values.emplace_back(), bind_table_function(*call, context_.scope(row)));
+        row.add(call, stage.values.back().type().element());
+      }
+      stage.kind = Kind::explode;
+    } else {
+      return unsupported_iteration();
+    }
+    all.step.stages.push_back(std::move(stage));
+    return row;
+  }
+
+  SqlResult<Layout> add_join_stage(Iterations& all, const RelationNode::Join& join, const RelationNode& node,
+                                   Exprs used) {
+    const bool is_left = reads_iteration(*node.inputs[0], all.last);
+    const RelationNode& other = *node.inputs[is_left ? 1 : 0];
+    RecursionStage stage{.kind = RecursionStage::Kind::join,
+                         .keeps_unmatched = join.kind == (is_left ? JoinKind::left : JoinKind::right)};
+    if (join.within || join.is_current || reads_iteration(other, all.last) ||
+        (join.kind != JoinKind::inner && !stage.keeps_unmatched))
+      return unsupported_iteration();
+    if (join.condition) used.push_back(join.condition);
+    const Exprs& key = is_left ? join.left : join.right;
+    const Exprs& other_key = is_left ? join.right : join.left;
+    HW_ASSIGN(Layout row, add_stages(all, *node.inputs[is_left ? 0 : 1], joined(used, key)));
+    stage.input = all.inputs.size();
+    HW_ASSIGN(const Layout partner, add_input(all, other, joined(used, other_key)));
+    stage.input_width = partner.size();
+    HW_ASSIGN(stage.values, bind_all(key, row));
+    HW_ASSIGN(stage.input_key, bind_all(other_key, partner));
+    for (BoundExprs* parts : {&stage.values, &stage.input_key})
+      for (BoundExpr& part : *parts) part = part.as_key();
+    row.add(partner);
+    if (join.condition) {
+      HW_ASSIGN(stage.condition, bind_predicate(*join.condition, context_.scope(row), "JOIN ON"));
+    }
+    all.step.stages.push_back(std::move(stage));
+    return row;
   }
 
   const RelationContext& context_;

@@ -168,6 +168,28 @@ struct IdentityStep {
   std::string store;
 };
 
+// An operator between the rows of a recursion's last iteration and those of its next one.
+struct RecursionStage {
+  enum class Kind : std::uint8_t { filter, project, explode, join };
+
+  Kind kind = Kind::filter;
+  BoundExprs values = {};    // the columns, the table functions, or the key of a join
+  BoundExpr condition = {};  // may be unbound in a join
+  // A join appends the row of this input of the step.
+  std::size_t input = 0;
+  std::size_t input_width = 0;
+  BoundExprs input_key = {};
+  bool keeps_unmatched = false;
+};
+
+// The first input has the rows that the recursion starts with.
+struct RecursionStep {
+  std::string store;
+  std::vector<RecursionStage> stages = {};
+  bool is_distinct = false;
+  BoundExprs distinct_keys = {};  // see bind_equality_keys()
+};
+
 // Divides a row into the record's key, the window's bounds if there is one, and the value.
 struct ResultStep {
   bool is_stored = false;  // in a table for pull queries

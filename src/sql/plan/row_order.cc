@@ -46,7 +46,7 @@ class OrderAnalysis {
     if (exchange != nullptr && !exchange->sorting_store.empty() && keeps_order) return RowOrder::by_time;
     RowOrder input = step.inputs.empty() ? RowOrder::scattered : RowOrder::by_time;
     for (const std::size_t each : step.inputs) input = std::max(input, orders_[each]);
-    if (!is_any<AggregateStep, GroupStep, RankStep, OverStep, JoinStep, RowJoinStep>(step)) return input;
+    if (!is_any<AggregateStep, GroupStep, RankStep, OverStep, JoinStep, RowJoinStep, RecursionStep>(step)) return input;
     const auto* aggregate = std::get_if<AggregateStep>(&step.operation);
     if (!is_table(step) || (aggregate != nullptr && aggregate->is_final)) return RowOrder::scattered;
     // Only the deletions of merged sessions are delayed.

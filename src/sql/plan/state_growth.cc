@@ -72,6 +72,7 @@ struct StateDescriber {
   }
   std::string operator()(const TimeFilterStep&) const { return "each row until its last time has come"; }
   std::string operator()(const ClockStep&) const { return "each row that the clock will change"; }
+  std::string operator()(const RecursionStep&) const { return unbounded("the rows of its inputs and its result"); }
   std::string operator()(const IdentityStep&) const { return unbounded("a count for each row of the result"); }
   std::string operator()(const ResultStep& result) const {
     return result.is_stored ? growth(plan.window_lifetime.has_value(), "a row for each key of the result") : "";

@@ -96,6 +96,7 @@ struct OwnNeed {
   StepOrder operator()(const OverStep& over) const { return step.changes ? until_expiry(over.expiry) : for_function; }
   StepOrder operator()(const TimeFilterStep&) const { return {}; }
   StepOrder operator()(const ClockStep&) const { return {}; }
+  StepOrder operator()(const RecursionStep&) const { return {}; }
   StepOrder operator()(const IdentityStep&) const { return {}; }
   StepOrder operator()(const LatestStep& latest) const { return until_expiry(latest.expiry); }
   StepOrder operator()(const ChangesStep& changes) const {

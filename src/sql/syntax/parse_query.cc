@@ -231,7 +231,7 @@ class QueryParser {
     if (!in_.error()) count_subqueries(std::max(expanded_subqueries(result), subqueries_) - subqueries_, at);
     if (!in_.error()) check_nesting(subquery_nesting(result), at);
     if (in_.error() || (place == QueryPlace::select && result.emit == Emit::none)) return result;
-    if (recursion_) in_.unsupported("Only a pull query can have WITH RECURSIVE.", *recursion_);
+    if (recursion_ && !is_view) in_.unsupported("Only a pull query or a view can have WITH RECURSIVE.", *recursion_);
     if (constant_rows_ && !is_view)
       in_.unsupported("Only a pull query or a materialized view can have " + std::string(constant_rows_->first) + ".",
                       constant_rows_->second);

@@ -1,5 +1,7 @@
 #include "sql/syntax/parser.h"
 
+#include <fmt/core.h>
+
 #include <set>
 
 #include "sql/syntax/grammar.h"
@@ -429,11 +431,42 @@ SqlResult<T> complete(TokenCursor& in, T value) {
   return value;
 }
 
+bool accept_recursive_view(TokenCursor& in) {
+  const std::size_t at = in.peek(1).is("OR") ? 3 : 1;
+  return in.peek().is("CREATE") && in.peek(at).is("RECURSIVE") && in.accept("CREATE");
+}
+
+// As in PostgreSQL, a recursive view is defined as a plain one with WITH RECURSIVE. So it can be renamed.
+SqlResult<std::string> as_plain_view(TokenCursor& in, std::string_view text) {
+  const bool or_replace = in.accept("OR", "REPLACE");
+  in.expect("RECURSIVE");
+  in.expect("VIEW");
+  const std::size_t name_begin = in.offset();
+  const std::string name = quote_identifier(read_qualified_name(in).name);
+  const std::size_t name_end = in.end_offset();
+  in.expect("(");
+  std::string columns = quote_identifier(in.identifier());
+  while (in.accept(",")) columns += ", " + quote_identifier(in.identifier());
+  in.expect(")");
+  in.expect("AS");
+  Statement body;
+  read_query(in, QueryPlace::select, {}, body);
+  const std::string_view end = in.accept(";") ? ";" : "";
+  HW_ASSIGN(const TextSpan query, complete(in, body.query_span));
+  return fmt::format("CREATE {}VIEW {} AS WITH RECURSIVE {} ({}) AS ({}) SELECT {} FROM {}{}",
+                     or_replace ? "OR REPLACE " : "", text.substr(name_begin, name_end - name_begin), name, columns,
+                     text.substr(query.begin, query.end - query.begin), columns, name, end);
+}
+
 }  // namespace
 
 SqlResult<Statement> parse_statement(const StatementText& source, const Variables* variables, const ViewLookup& views) {
   HW_ASSIGN(const std::string text,
             variables != nullptr ? substitute_variables(source, *variables) : std::string(source.text));
+  if (TokenCursor ahead(text, source.start); accept_recursive_view(ahead)) {
+    HW_ASSIGN(const std::string plain, as_plain_view(ahead, text));
+    return parse_statement({.text = plain, .start = source.start}, nullptr, views);
+  }
   TokenCursor in(text, source.start);
   Statement statement{.text = text, .start = source.start};
   StatementParser(in, statement, views).parse();
