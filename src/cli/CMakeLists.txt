@@ -50,7 +50,7 @@ highwater_module(cli/commands NO_EXCEPTIONS
     client/admin client/cluster client/consumer client/health client/lag client/producer client/rights common/foundation/crypto common/foundation/json
     common/http common/http/client common/io common/io/linux common/machines/configs common/program/launcher common/protocol/api
     common/protocol/records toolkit/service_client
-  ADMIN_FILES acl acl_changes blocked_readers group group_reset profile tool_address topic topic_use user_overview)
+  ADMIN_FILES acl acl_changes blocked_readers captured_topic group group_reset profile tool_address topic topic_use user_overview)
 highwater_module(cli/balance ADMIN NO_EXCEPTIONS DEPS toolkit/command toolkit/framework client/admin client/balance common/machines/balance
   common/protocol/api)
 highwater_module(cli/grow ADMIN NO_EXCEPTIONS

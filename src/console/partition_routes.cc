@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "client/internal/console.h"
+#include "common/protocol/api/listed_topics.h"
 #include "common/protocol/api/service_topics.h"
 #include "console/api.h"
 #include "console/health_routes.h"
@@ -113,7 +114,7 @@ Reply get_partition_map(Call& call) {
 
   MapRows rows;
   for (const auto& [name, topic] : metadata->topics) {
-    const bool is_internal = name.starts_with('_') || api::holds_platform_state(name);
+    const bool is_internal = name.starts_with('_') || api::is_hidden_in_listings(name);
     if ((is_internal && !with_internal) || !http::to_lower(name).contains(search)) continue;
     for (const auto& partition : topic->partitions)
       rows.emplace_back(admin::Partition{name, partition.index}, &partition);

@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "client/internal/admin.h"
+#include "common/protocol/api/listed_topics.h"
 #include "common/protocol/api/service_topics.h"
 #include "console/api.h"
 #include "console/parts.h"
@@ -23,6 +24,7 @@ Json topic_summary(const kafka::TopicFacts& topic) {
   }
   return Json::object({{"name", topic.name},
                        {"internal", topic.is_internal || api::holds_platform_state(topic.name)},
+                       {"hidden", topic.name.starts_with('_') || api::is_hidden_in_listings(topic.name)},
                        {"partitions", topic.partitions.size()},
                        {"replicas", replicas},
                        {"under_replicated", under_replicated},

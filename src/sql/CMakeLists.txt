@@ -35,7 +35,7 @@ highwater_module(sql/runtime
     rows_topic settings source_routes spill_file staged_rows table_follower)
 highwater_module(sql/server COLD
   DEPS toolkit/usage/admin toolkit/usage/map
-    common/foundation/crypto common/foundation/json common/foundation/metrics common/http common/http/server common/io/linux
+    common/foundation/crypto common/foundation/json common/foundation/metrics common/http common/http/server common/io/linux common/protocol/api
     serde/cdc serde/datetime service/host service/registry_access sql/engine sql/formats sql/functions sql/plan sql/pull sql/runtime sql/syntax sql/types
     common/io sql/execution sql/pgwire sql/pgwire/catalog sql/shell streams/cuts streams/operators streams/runtime streams/state
   DEFINITIONS HIGHWATER_VERSION="${PROJECT_VERSION}"

@@ -23,6 +23,7 @@ import { rankOf, TopicCounts, TopicState, useTopicStates } from "./topic_state";
 
 export interface TopicSummary extends TopicCounts {
   internal: boolean;
+  hidden: boolean;
   partitions: number;
   replicas: number;
 }
@@ -39,8 +40,6 @@ export const partitionOptions = (topic: TopicSummary, none: string): Option[] =>
   ["", none],
   ...Array.from({ length: topic.partitions }, (_, i) => String(i)),
 ];
-
-const isHidden = (topic: TopicSummary) => topic.internal || topic.name.startsWith("_");
 
 /** How many groups read each topic, and the highest of their lags. Some groups may be left out. */
 function useConsumerColumns({ data, error }: Resource<Lags>): Column<TopicSummary>[] {
@@ -93,7 +92,7 @@ export function Topics() {
   const consumerColumns = useConsumerColumns(lags);
   const [search, setSearch] = useParam("q");
   const [internal, setInternal] = useParam("internal");
-  const rows = topics.data?.filter((topic) => (internal || !isHidden(topic)) && includes(topic.name, search)) ?? [];
+  const rows = topics.data?.filter((topic) => (internal || !topic.hidden) && includes(topic.name, search)) ?? [];
   const remote: Column<TopicSummary> = {
     title: "Remote",
     kind: "number",

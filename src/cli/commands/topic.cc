@@ -6,6 +6,7 @@
 #include <nlohmann/json.hpp>
 
 #include "cli/commands/blocked_readers.h"
+#include "cli/commands/captured_topic.h"
 #include "cli/commands/cli.h"
 #include "cli/commands/topic_use.h"
 #include "cli/kafka/topics/describe_topics.h"
@@ -13,7 +14,7 @@
 #include "common/foundation/base/try.h"
 #include "common/foundation/base/whole_number.h"
 #include "common/machines/configs/config_table.h"
-#include "common/protocol/api/internal_topics.h"
+#include "common/protocol/api/listed_topics.h"
 #include "common/protocol/api/service_topics.h"
 #include "toolkit/command/remedy.h"
 #include "toolkit/command/target.h"
@@ -143,12 +144,10 @@ Json record_count(const TopicDescription& topic, const Ends& ends) {
 Outcome<void> list_topics(const Target& target, const Arguments& arguments) {
   const Outcome<std::set<std::string>> names = known_topics(*target.session);
   if (!names) return std::unexpected(names.error());
-  // Scripts have always got the services' topics.
   const bool is_for_person = target.output == Output::table && isatty(STDOUT_FILENO) == 1;
-  const auto is_internal = is_for_person ? api::holds_platform_state : api::is_internal_topic;
   std::vector<std::string> wanted;
   for (const std::string& name : *names)
-    if (arguments.has("--all") || !is_internal(name)) wanted.push_back(name);
+    if (arguments.has("--all") || !api::is_hidden_in_listings(name)) wanted.push_back(name);
   if (wanted.empty()) {
     const char* const sentence = is_secured(*target.session) ? "There are no topics that you may describe.\n"
                                                              : "There are no topics yet: highwater topic create NAME\n";
@@ -346,6 +345,13 @@ Outcome<std::vector<std::string>> risks_of(Session& session, const ConfigResourc
       return unknown_name("topic setting", change.key, keys);
     }
     const std::string value = change.value.value_or(is_listed ? inherited_value(*entry) : "");
+    const auto compacts = [](std::string_view policy) { return policy.contains("compact"); };
+    if (change.key == "cleanup.policy" && compacts(value) && !compacts(effective[change.key]) &&
+        holds_change_events(session, topic.name))
+      return terse(fmt::format(
+          "Topic '{}' has the events of a captured table, and compaction would remove truncates and large values that "
+          "its readers need. To bound its history, capture the table with a new connector and another topic.prefix.",
+          shown(topic.name)));
     if (const std::string risk = risk_of(change.key, value, effective); !risk.empty())
       risks.push_back(fmt::format("With {}={}, {}.", change.key, value, risk));
   }

@@ -3,18 +3,13 @@
 #include <algorithm>
 #include <set>
 
+#include "common/protocol/api/listed_topics.h"
 #include "sql/functions/registry.h"
 #include "sql/runtime/query_properties.h"
 #include "sql/server/statements.h"
 
 namespace highwater::sql {
 namespace {
-
-bool is_hidden_topic(const std::string& name) {
-  constexpr std::string_view names[] = {"_schemas", "connect-configs", "connect-offsets", "connect-status",
-                                        "connect-statuses"};
-  return name.starts_with("_confluent") || name.starts_with("__") || std::ranges::count(names, name) > 0;
-}
 
 struct TopicUse {
   std::set<std::string> groups;
@@ -97,7 +92,7 @@ SqlResult<Json> show_topics(Session& session, const Statement& statement) {
   }
   Json list = Json::array();
   for (const std::string& name : *names) {
-    if (!statement.all && is_hidden_topic(name)) continue;
+    if (!statement.all && api::is_hidden_in_listings(name)) continue;
     const auto facts = admin.describe_topic(name);
     if (!facts && is_unknown_topic(facts.error())) continue;
     if (!facts) return cluster_error("Cannot describe topic " + name, facts.error());

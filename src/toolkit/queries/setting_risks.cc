@@ -53,6 +53,10 @@ std::string risk_of(const std::string& key, const std::string& value, const Prop
   const std::string before = lower_case(value_in(effective, key)), after = lower_case(trimmed(value));
   const auto gains = [&](std::string_view word) { return after.contains(word) && !before.contains(word); };
   if (name == "cleanup.policy" && gains("delete")) return "records beyond the retention will be deleted";
+  // A capture source's topics never expire.
+  if (name == "cleanup.policy" && gains("compact") && value_in(effective, "retention.ms") == "-1")
+    return "all but the last record of each key will be deleted, also the truncates and large values that the readers "
+           "of a captured table need";
   if (name == "cleanup.policy" && gains("compact")) return "all but the last record of each key will be deleted";
   if (name == "durability" && gains("page-cache")) return "records will be acknowledged before they are on disk";
   if (name == "unclean.leader.election.enable" && gains("true"))

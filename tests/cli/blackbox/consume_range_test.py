@@ -101,12 +101,15 @@ class ShortCommands(unittest.TestCase):
         self.assertEqual((second["key"], second["value"], [name for name in second if "encoding" in name]), ("ä", "text", []))
 
     def test_a_terminal_asks_before_an_internal_topic_is_deleted(self) -> None:
-        for name in ("_schemas", "__remote_log_metadata", "docker-connect-configs", "connect-offsets", "disconnect-status"):
+        for name in ("_schemas", "__remote_log_metadata", "docker-connect-configs", "connect-offsets", "disconnect-status",
+                     "__highwater_captures", "sales.__highwater_captures", "app-counts-changelog", "app-by-key-repartition", "sales-changelog"):
             self.platform.tool("topic", "create", name)
         server = ("-b", self.platform.bootstrap)
         listed = Terminal(self, "topic", *server).wait_for("--all")
         self.assertEqual(re.findall(r"\S*(?:schemas|connect|remote)\S*", listed), ["disconnect-status"])
-        self.assertIn("_schemas", self.platform.tool("topic"))
+        self.assertEqual(re.findall(r"\S*(?:schemas|captures|changelog|repartition)", self.platform.tool("topic")), ["sales-changelog"])
+        for all_topics in ("topic", "list", "--all"), ("topics", "--list"):
+            self.assertIn("app-counts-changelog", self.platform.tool(*all_topics))
         for answer, status in ((b"\n", 1), (b"y\n", 0)):
             terminal = Terminal(self, "topic", "delete", "_schemas", *server)
             self.assertIn("would lose all schemas", terminal.wait_for("[y/N]"))

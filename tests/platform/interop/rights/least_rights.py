@@ -108,7 +108,7 @@ class LeastRights(SharedInstallation):
         self.achieve("sql-server", f'highwater sql -e "{view}"; highwater sql -e "SELECT SUM(pages) FROM sales_visits;"', r"(?m)^\W*[1-9]\d*\W*$")
         self.achieve("sql-server", "echo bad | highwater produce sales.pages --ignore schema; highwater consume default_ksql_processing_log -e --profile admin", '"level"')
         self.achieve("sql-server", """highwater sql -e 'DROP MATERIALIZED VIEW sales_visits;'
-            echo left: $( (highwater topic list --profile admin; highwater group list --profile admin) | grep -c query_)""", "left: 0")
+            echo left: $( (highwater topic list --all --profile admin; highwater group list --profile admin) | grep -c query_)""", "left: 0")
         self.assertEqual(self.shipped - self.granted, set())
 
 
