@@ -21,7 +21,7 @@ highwater_module(connect/runtime/transforms
   DEPS common/foundation/json common/foundation/regex common/http connect/api serde/cdc serde/datetime serde/plain)
 highwater_module(connect/runtime/config COLD
   DEPS toolkit/usage/map client/internal common/auth/bearer common/auth/providers common/foundation/json common/foundation/regex
-    common/http connect/api connect/runtime/converters connect/runtime/transforms service/host service/topic_log
+    common/http connect/api connect/runtime/converters connect/runtime/transforms serde/cdc service/host service/topic_log
   TEST_LIBRARIES all_connectors)
 highwater_module(connect/runtime/storage PARSER DEPS common/foundation/json common/io/linux connect/api service/topic_log)
 highwater_module(connect/runtime/tasks

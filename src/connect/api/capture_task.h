@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
@@ -55,6 +56,11 @@ class CaptureTask : public SourceTask {
   // An event of the table does not reach its topic as it was polled. The task lists a gap, also in `offsets`, which are
   // those of the last batch if they are not committed yet. `problem` is a sentence without a full stop.
   virtual void on_unsent(const std::string& table, const std::string& problem, std::span<SourceOffset> offsets) = 0;
+
+  // Before the first poll. The function gives the age at which a topic's records are compacted, or nothing if they are
+  // not. It may block.
+  using CompactionLag = std::function<std::optional<Milliseconds>(const std::string& topic)>;
+  virtual void follow_compaction(const CompactionLag& /*lag*/) {}
 
   // False if it only takes a snapshot, which a gap covers.
   virtual bool states_boundaries() const = 0;

@@ -171,7 +171,8 @@ void ConnectOffsetReader::apply_status(const kafka::Received& record) {
 SourceConnectors ConnectOffsetReader::connectors() const {
   SourceConnectors found;
   for (const auto& [name, offsets] : offsets_) {
-    const bool is_of_positions = name.starts_with("highwater.group:") || name.starts_with("highwater.tables:");
+    const bool is_of_positions = name.starts_with("highwater.group:") || name.starts_with("highwater.tables:") ||
+                                 name.starts_with("highwater.history:");
     if (is_of_positions || offsets.contains(R"({"mirror":"state"})")) continue;
     const auto topics = topics_.find(connector_of_offsets(name));
     found[name] = {offsets, topics == topics_.end() ? std::set<std::string>() : topics->second,

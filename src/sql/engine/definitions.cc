@@ -353,7 +353,7 @@ class SourceBuilder {
     if (!expires && with_.has("RETENTION_MS"))
       return invalid("RETENTION_MS cannot be set for a table without windows.", with_.position("RETENTION_MS"));
     std::string policy = expires ? "compact,delete" : "compact";
-    // A compacted topic would refuse truncate events, which have no key.
+    // A compacted topic would refuse Debezium's truncate events, which have no key.
     if (source_.kind == SourceKind::stream || source_.has_envelope) policy = "delete";
     if (with_.has("CLEANUP_POLICY") && with_.text("CLEANUP_POLICY") != policy) {
       return invalid(fmt::format("The CLEANUP_POLICY of this kind of source must be '{}'.", policy),

@@ -19,6 +19,7 @@ struct TopicSettings {
   std::int64_t history_ms = 0;  // for how long neither retention nor compaction removes a record; 0 if unknown
   bool is_result = false;       // only read by create_topic(): a query writes it
   std::string id;               // only set by describe_topic()
+  bool is_bounded = false;      // also: it never expires, and has cdc::history_setting
 };
 
 // Which records a topic has.

@@ -30,9 +30,16 @@ bool is_recreated(const PersistentQuery& query, const std::string& topic, const 
   return property_or(query.topic_ids, topic, extent.id) != extent.id;
 }
 
+// The source has only removed what preceded a truncate event.
+bool has_captured_rows(const Source& source, const TopicSettings& settings) {
+  return source.has_envelope && settings.is_bounded;
+}
+
 bool lacks_history(const PersistentQuery& query, const Source& source, const TopicExtent& extent,
-                   std::string_view cleanup_policy) {
+                   const TopicSettings& settings) {
+  const std::string& cleanup_policy = settings.cleanup_policy;
   if (is_recreated(query, source.topic, extent)) return true;
+  if (has_captured_rows(source, settings)) return false;
   // Compaction leaves the rows of a table, and does not show what it has removed from a stream.
   if (source.kind == SourceKind::table && cleanup_policy == "compact") return false;
   const std::vector<std::int64_t>& intact_from =
@@ -44,7 +51,8 @@ bool lacks_history(const PersistentQuery& query, const Source& source, const Top
 
 // Without its cleanup policy, a later start may be the work of compaction.
 bool may_lose_rows(const Source& source, const TopicSettings& settings) {
-  return source.kind == SourceKind::table && !source.window && settings.cleanup_policy.contains("delete");
+  return source.kind == SourceKind::table && !source.window && settings.cleanup_policy.contains("delete") &&
+         !has_captured_rows(source, settings);
 }
 
 // See widened_columns_property. A name that another input has as a BIGINT is left out, so that no sum gets narrower.
@@ -116,7 +124,7 @@ SqlResult<std::string> choose_rebuild_starts(const PersistentQuery& running, con
     if (!extent || !settings) continue;
     const bool was_read = std::ranges::any_of(running.plan->analysis.sources,
                                               [&](const AliasedSource& it) { return it.source->topic == topic; });
-    if (was_read && lacks_history(running, *read.source, *extent, settings->cleanup_policy)) lost = topic;
+    if (was_read && lacks_history(running, *read.source, *extent, *settings)) lost = topic;
     if (!seen.insert(topic).second) continue;
     for (std::size_t i = 0; i < extent->starts.size(); ++i) {
       const auto partition = static_cast<std::int32_t>(i);
@@ -381,7 +389,7 @@ SqlResult<void> Engine::check_history(const Plan& plan, Environment& environment
     if (!settings || !*settings || (!was_read && !may_lose_rows(source, **settings))) continue;
     HW_ASSIGN(const auto extent, environment.describe_extent(source.topic, 0));
     if (!extent) continue;
-    if (was_read ? lacks_history(ended->second, source, *extent, (*settings)->cleanup_policy)
+    if (was_read ? lacks_history(ended->second, source, *extent, **settings)
                  : std::ranges::any_of(extent->starts, [](std::int64_t start) { return start > 0; }))
       command.expired.insert(source.topic);
   }

@@ -8,6 +8,7 @@
 
 #include "common/foundation/base/whole_number.h"
 #include "serde/cdc/column_types.h"
+#include "serde/cdc/compaction.h"
 #include "serde/cdc/headers.h"
 #include "serde/cdc/placeholder.h"
 #include "serde/cdc/types.h"
@@ -298,6 +299,7 @@ class ChangeEventCodec final : public RowCodec, public streams::HeaderCodec {
 
   streams::Result<bool> decode(std::string_view bytes, void* object) override {
     const streams::HeaderSpan headers = headers_ != nullptr ? *headers_ : streams::HeaderSpan();
+    if (part_ == RecordPart::key && find_header(headers, cdc::no_key_header)) return false;
     const serde::Result<serde::TypedValue> record = reader_.read(bytes, headers);
     if (!record) return codec_error(record.error());
     if (record->value.is_null()) return false;

@@ -11,6 +11,7 @@
 #include "common/io/linux/clock.h"
 #include "common/io/linux/wait.h"
 #include "common/protocol/api/error_code.h"
+#include "serde/cdc/compaction.h"
 #include "service/host/cluster_user.h"
 #include "sql/formats/schemas.h"
 #include "sql/runtime/capture_sample.h"
@@ -202,6 +203,8 @@ SqlResult<std::optional<TopicSettings>> ClusterEnvironment::describe_topic(const
                                    ? whole_number<std::int64_t>(text(compaction_lag_key)).value_or(0)
                                    : settings.retention_ms.value_or(0);
   settings.history_ms = history < 0 ? max_history_ms : std::min(history, max_history_ms);
+  settings.is_bounded = settings.retention_ms == -1 && text("retention.bytes") == "-1" &&
+                        (*config)[cdc::history_setting].source == kafka::SettingSource::topic;
   return settings;
 }
 

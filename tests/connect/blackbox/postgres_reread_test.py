@@ -298,16 +298,13 @@ class Rereads(CaptureTest):
         self.database.run("GRANT CREATE ON DATABASE postgres TO owning")
         self.assertEqual(self.lab.errors(config), {})
 
-    def test_validation_warns_of_what_in_the_worker_and_the_topics_would_lose_truncate_events(self):
+    def test_validation_warns_of_a_transform_that_would_lose_truncate_events(self):
         self.database.run("CREATE TABLE packed (id int PRIMARY KEY)")
-        self.platform.tool("topics", "--create", "--topic", "packed.public.packed", "--config", "cleanup.policy=compact")
         config = self.database.source("packed", "public.packed") | {
-            "name": "packed", "transforms": "flat", "transforms.flat.type": "io.debezium.transforms.ExtractNewRecordState",
-            "topic.creation.default.partitions": 1, "topic.creation.default.replication.factor": 1, "topic.creation.default.cleanup.policy": "compact"}
+            "name": "packed", "transforms": "flat", "transforms.flat.type": "io.debezium.transforms.ExtractNewRecordState"}
         path = f"/connector-plugins/{config['connector.class']}/config/validate"
         self.assertNotIn("needs truncate events", self.lab.worker.put(path, config).text)
-        for words in ("transform flat drops", "topic.creation settings create", "packed.public.packed is compacted"):
-            self.lab.wait(words, lambda words=words: words in self.lab.worker.put(path, config | COPY).text)
+        self.lab.wait("the warning", lambda: "transform flat drops" in self.lab.worker.put(path, config | COPY).text)
 
     def start_with_signals(self, name, config):
         """Returns a function that sends signals for the table in one transaction."""

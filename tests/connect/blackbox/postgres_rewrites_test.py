@@ -131,15 +131,10 @@ class Rewrites(CaptureTest):
 
     def test_what_does_not_reach_the_topic_is_a_gap(self):
         self.database.run(filled("packed") + "CREATE TABLE odd (id int PRIMARY KEY, n numeric(5), i interval); INSERT INTO odd VALUES (1, 'NaN', NULL)")
-        compact = {"topic.creation.default.partitions": 1, "topic.creation.default.replication.factor": 1, "topic.creation.default.cleanup.policy": "compact"}
-        self.stream("packed", config=COPY | compact)
         self.stream("flat", "public.packed", COPY | {"transforms": "flat", "transforms.flat.type": "io.debezium.transforms.ExtractNewRecordState"})
         self.stream("skipped", "public.odd", COPY | {"errors.tolerance": "all"})
         self.stream("lossy", "public.odd", COPY | {"column.exclude.list": "public.odd.n", "interval.handling.mode": "numeric"})
         self.database.run("TRUNCATE packed; INSERT INTO packed VALUES (5); INSERT INTO odd VALUES (2, 0, '1 month')")
-        self.assertEqual(self.rows("packed", 5)[4:], [("c", {"id": 5, "n": None})])
-        self.while_stopped("packed", "")
-        self.wait_for_gap("packed", "public.packed", "rejects truncate events")
         self.wait_for_gap("flat", "public.packed", "A transform has dropped a truncate event")
         self.wait_for_gap("skipped", "public.odd", "has skipped a row")
         self.wait_for_gap("lossy", "public.odd", "with interval.handling.mode=string")

@@ -22,6 +22,22 @@ def with_schema(row):
     return {"schema": {"type": "struct", "fields": fields}, "payload": row}
 
 
+def as_uncompacted(records):
+    """Undoes the forms that change events have only in a compacted topic; see docs/formats/connectors.md."""
+    plain, is_repetition = [], False
+    for record in records:
+        headers = record.get("headers", [])
+        if is_repetition:
+            is_repetition = False
+        elif record["payload"] is None and "__highwater.reread.end" in headers and plain:
+            plain[-1]["headers"], is_repetition = headers, True
+        elif "__highwater.key.none" in headers:
+            plain.append(record | {"key": None, "headers": headers[:-2]})
+        else:
+            plain.append(record)
+    return plain
+
+
 class Lab:
     def __init__(self, bootstrap, worker):
         self.bootstrap, self.worker, self.names = bootstrap, worker, []
@@ -96,7 +112,7 @@ class Lab:
                        timeout=PATIENCE)
 
     def consume(self, topic):
-        return consume(self.bootstrap, topic)
+        return as_uncompacted(consume(self.bootstrap, topic))
 
     def wait_for_records(self, topic, count):
         return self.wait(f"{count} records in {topic}", lambda: len(records := self.consume(topic)) >= count and records, interval=0.2)

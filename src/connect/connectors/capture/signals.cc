@@ -30,7 +30,7 @@ Result<KeyList> read_keys(const Json& given) {
 
 Json to_json(const SnapshotRequest& request) {
   Json json = Json::array({request.table, request.condition, request.surrogate_key});
-  const bool has_marks = request.replaces || !request.repair.empty();
+  const bool has_marks = request.replaces || !request.repair.empty() || request.refills;
   if (!request.is_required && request.keys.columns.empty() && !has_marks) return json;
   json.push(request.is_required);
   if (request.keys.columns.empty() && !has_marks) return json;
@@ -38,7 +38,9 @@ Json to_json(const SnapshotRequest& request) {
   json.push(request.keys.columns.empty()
                 ? Json()
                 : Json::object({{"columns", json_array(request.keys.columns)}, {"values", std::move(values)}}));
-  if (has_marks) json.push(Json::object({{"replaces", request.replaces}, {"repair", request.repair}}));
+  Json marks = Json::object({{"replaces", request.replaces}, {"repair", request.repair}});
+  if (request.refills) marks.add("refills", true);
+  if (has_marks) json.push(std::move(marks));
   return json;
 }
 
@@ -76,7 +78,8 @@ bool selects_table(const Signal& signal, const std::string& table) {
 
 // A replacement may have emptied a copy.
 bool is_stopped_by(const Signal& signal, const SnapshotRequest& request) {
-  return signal.type == "stop-snapshot" && !request.replaces && selects_table(signal, request.table);
+  return signal.type == "stop-snapshot" && !request.replaces && !request.refills &&
+         selects_table(signal, request.table);
 }
 
 Result<Requests> read_requests(const Json& data, std::span<const std::string> tables) {
@@ -131,7 +134,8 @@ SnapshotQueue SnapshotQueue::from_offset(const Json& offset) {
   for (const Json& item : state["tables"].items())
     queue.requests.push_back({item.at(0).text(), item.at(1).text(), item.at(2).text(),
                               item.at(3).as_bool().value_or(false), read_keys(item.at(4)).value_or(KeyList()),
-                              item.at(5)["replaces"].as_bool().value_or(false), item.at(5)["repair"].text()});
+                              item.at(5)["replaces"].as_bool().value_or(false), item.at(5)["repair"].text(),
+                              item.at(5)["refills"].as_bool().value_or(false)});
   return queue;
 }
 
@@ -218,7 +222,7 @@ bool SnapshotQueue::cancel(const std::string& table) {
 
 void SnapshotQueue::complete_first(Gaps& gaps) {
   const SnapshotRequest& request = requests.front();
-  gaps.log().info("The incremental snapshot of {} is complete", request.table);
+  if (!request.refills) gaps.log().info("The incremental snapshot of {} is complete", request.table);
   if (request.reads_all_rows()) gaps.on_reread(request.table, request.replaces ? Reread::replace : Reread::add);
   finish_first();
 }
@@ -231,6 +235,10 @@ TaskResult<> SnapshotQueue::give_up(const TaskError& error, Gaps& gaps) {
         fmt::format("{} has rows that were not sent to Kafka, and an incremental snapshot cannot send them: {}",
                     request.table, error.text),
         request.replaces ? TableEvent::changed_rows : TableEvent::gained_rows));
+  } else if (request.refills && !request.reads_all_rows()) {
+    // The table's key may have changed.
+    const SnapshotRequest whole{.table = request.table, .refills = true};
+    if (std::ranges::count(requests, whole) == 0) requests.push_back(whole);
   } else {
     refusal = fmt::format("Aborting the incremental snapshot of {}: {}", request.table, error.text);
     gaps.log().error("{}", refusal);
@@ -267,7 +275,7 @@ bool SnapshotQueue::receive(const Signal& signal, std::span<const std::string> t
 
 // For a required request, the source finds the table that has its name or its rows.
 void SnapshotQueue::skip_first(const Logger& log) {
-  if (!requests.front().is_required) {
+  if (!requests.front().is_required && !requests.front().refills) {
     refusal = fmt::format("Aborting the incremental snapshot of {}: it is no longer captured", requests.front().table);
     log.error("{}", refusal);
   }

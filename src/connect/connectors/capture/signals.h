@@ -46,6 +46,7 @@ struct SnapshotRequest {
   KeyList keys;
   bool replaces = false;  // a required request for all rows, after which consumers remove the others
   std::string repair;     // the sink whose repair has asked for it
+  bool refills = false;   // events of these rows lack values that compaction will remove
 
   bool reads_all_rows() const { return condition.empty() && keys.columns.empty(); }
   bool operator==(const SnapshotRequest&) const = default;

@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <iterator>
+#include <ranges>
 
 #include "common/foundation/base/check.h"
 #include "common/foundation/base/try.h"
@@ -87,6 +88,15 @@ TaskResult<> SnapshotMachine::require(const std::string& table, Reread read, con
   // The new request need not wait for the next attempt at postponed ones.
   if (restarts || (phase_ == Phase::idle && !postponed_.empty())) on_queue_change();
   return {};
+}
+
+void SnapshotMachine::refill(const std::string& table, KeyList keys) {
+  // The first request may have passed the rows.
+  const SnapshotRequest whole{.table = table, .refills = true};
+  if (std::ranges::count(queue_.requests | std::views::drop(1), whole) == 0)
+    queue_.requests.push_back({.table = table, .keys = std::move(keys), .refills = true});
+  has_changed_ = true;
+  if (queue_.requests.size() == 1 || (phase_ == Phase::idle && !postponed_.empty())) on_queue_change();
 }
 
 void SnapshotMachine::forget(const std::function<bool(const std::string&)>& is_gone) {

@@ -48,6 +48,8 @@ class SnapshotMachine {
   TaskResult<> take_signals();
   // The table has rows without events; see SnapshotQueue::require().
   TaskResult<> require(const std::string& table, Reread read, const std::string& condition = {});
+  // Sends these rows again, or all without a list; see SnapshotRequest::refills. Check SnapshotQueue::has_room() first.
+  void refill(const std::string& table, KeyList keys);
   // Ends the required requests of tables that were dropped.
   void forget(const std::function<bool(const std::string& table)>& is_gone);
   // Whether a replacement of the table is waiting, and has not begun.

@@ -252,6 +252,8 @@ void Table::append_events(Change change, Value source, std::int64_t now_us, std:
   append_record(records, operation == 'd' ? before.key : std::move(after.key),
                 envelope(operation, std::move(before.value), std::move(after.value), std::move(source), now_us));
   if (operation == 'd') append_record(records, std::move(before.key), {});
+  // The worker takes it out again. It needs it for a compacted topic.
+  if (operation == 't') records.back().key.schema = key_schema_;
 }
 
 void Table::keep_schemas_only(Record& truncate) const {

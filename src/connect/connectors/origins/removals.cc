@@ -147,6 +147,8 @@ TaskResult<bool> Removals::search(Entry& entry) {
     search.from = search.next = search.end = entry.partition == first ? entry.offset : extent.ends[0];
   }
   if (search.next >= search.end && search.from <= search.start) {
+    // The source has removed the begin with all that preceded a later truncate event, which replaces it.
+    if (search.start > 0 && search.begins_with_truncate) return true;
     HW_TRY(gaps_.set_truncate(
         first.topic, "",
         "the topic does not have the truncate event that the source connector sends before a repeated snapshot of a "
@@ -162,6 +164,8 @@ TaskResult<bool> Removals::search(Entry& entry) {
     const bool has_id = std::ranges::any_of(record.headers, [&](const kafka::Header& header) {
       return header.key == reread_begin_header && header.value.value_or("").contains(search.id);
     });
+    if (record.offset == search.start)
+      search.begins_with_truncate = std::ranges::count(record.headers, partition_ends_header, &kafka::Header::key) > 0;
     search.has_seen_id = search.has_seen_id || has_id;
     return has_id;
   };

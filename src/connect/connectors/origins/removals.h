@@ -60,6 +60,7 @@ class Removals {
     std::int64_t start = -1;  // of partition 0; -1 before the first range
     std::int64_t from = 0, next = 0, end = 0;
     bool has_seen_id = false;  // even if a transform drops the event
+    bool begins_with_truncate = false;
   };
   struct Entry {
     kafka::Partition partition;

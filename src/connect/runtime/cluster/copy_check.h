@@ -1,11 +1,11 @@
-// What would keep the truncate events of a declared copy from their topics. Only the worker sees transforms and topics.
+// What would keep the truncate events of a declared copy from their topics. Only the worker sees transforms.
 #pragma once
 
-#include "connect/runtime/tasks/task_runner.h"
+#include "connect/runtime/config/connector_config.h"
 
 namespace highwater::connect {
 
 // Extends the message of highwater.copy. They are no errors, since a copy works until its first truncate event.
-void add_copy_risks(const TaskEnvironment& environment, ConnectorConfig& parsed);
+void add_copy_risks(ConnectorConfig& parsed);
 
 }  // namespace highwater::connect

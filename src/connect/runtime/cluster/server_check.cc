@@ -79,7 +79,7 @@ void check_server(const TaskEnvironment& environment, const Properties& given, C
   }
   for (const auto& [key, text] : config.warnings()) parsed.warnings.emplace(key, parsed.secrets.redact(text));
   if (!config.errors().empty()) add_errors(environment, given, config.errors(), parsed);
-  add_copy_risks(environment, parsed);
+  add_copy_risks(parsed);
   check_shared_slot(environment, given, parsed);
 }
 

@@ -69,7 +69,7 @@ std::string obstacle_in_transforms(const Properties& given, const Config& own) {
 std::string obstacle_in_topics(const Properties& given) {
   for (const auto& [key, value] : given)
     if (key.starts_with("topic.creation.") && key.ends_with(".cleanup.policy") && value.contains("compact"))
-      return key + " creates compacted topics, which refuse truncate events";
+      return key + " chooses a compaction that may remove deletes before a reader has them";
   return "";
 }
 

@@ -6,6 +6,7 @@
 #include "connect/api/capture_task.h"
 #include "connect/api/change_headers.h"
 #include "connect/api/value_text.h"
+#include "connect/runtime/tasks/compacted_records.h"
 #include "connect/runtime/tasks/delivery_reports.h"
 #include "connect/runtime/tasks/source_context.h"
 #include "connect/runtime/tasks/source_topics.h"
@@ -28,8 +29,13 @@ class BatchWriter {
 
   // The task may be null, except in poll().
   BatchWriter(WorkerSourceContext& runner, const std::unique_ptr<SourceTask>& task, SourceCommits& commits,
-              AbortingRecords& aborting, kafka::Producer producer)
-      : runner_(runner), task_(task), commits_(commits), aborting_(aborting), producer_(std::move(producer)) {}
+              AbortingRecords& aborting, TopicHistories& histories, kafka::Producer producer)
+      : runner_(runner),
+        task_(task),
+        commits_(commits),
+        aborting_(aborting),
+        histories_(histories),
+        producer_(std::move(producer)) {}
 
   kafka::Producer& producer() { return producer_; }
   const SourceBatch& batch() const { return batch_; }
@@ -172,6 +178,7 @@ class BatchWriter {
   void describe_empty_table(Record& record) {
     --runner_.counters().read;
     record.headers.clear();
+    const RowKey key{!record.key.value.is_null()};
     if (pipeline_.transform(record) != Verdict::keep) return;
     const std::string topic = std::exchange(record.topic, record.topic + cdc::empty_table_suffix);
     if (const auto encoded = pipeline_.encode(record); !encoded)
@@ -179,7 +186,7 @@ class BatchWriter {
           "Cannot register the schemas of the empty topic {}, so SQL statements cannot infer its columns before its "
           "first row: {}",
           topic, encoded.error().describe());
-    if (const auto created = topics_.create(topic); !created)
+    if (const auto created = topics_.create(topic, key); !created)
       runner_.log().warn("Cannot create topic {} yet; it will be created when the table's first row is written: {}",
                          topic, created.error().text);
   }
@@ -192,6 +199,11 @@ class BatchWriter {
     if (!std::exchange(is_transformed_, true)) {
       event_kind_ = TruncateEvents::kind_of(record);
       if (event_kind_ != TruncateEvents::Kind::none) event_table_ = table_of_event(record);
+      compacted_.reset();
+      is_captured_ = capture_task() != nullptr;
+      row_key_ = RowKey{static_cast<bool>(record.key.schema)};
+      is_truncate_ = is_captured_ && event_kind_ == TruncateEvents::Kind::truncate;
+      if (is_truncate_) truncated_key_ = std::exchange(record.key.schema, {});
       const auto verdict = pipeline_.transform(record);
       if (!verdict) return skip(record.topic, verdict.error().describe());
       if (*verdict == Verdict::drop && event_kind_ != TruncateEvents::Kind::none)
@@ -204,26 +216,48 @@ class BatchWriter {
                 event_table_));
       if (*verdict == Verdict::drop) return true;
     }
+    if (is_captured_) HW_TRY(topics_.prepare(record.topic, row_key_));
     if (event_kind_ != TruncateEvents::Kind::none) {
-      HW_TRY(topics_.prepare(record.topic));
-      HW_ASSIGN(const TruncateEvents::Outcome outcome,
-                blocking([&] { return truncate_events_.prepare(record, event_kind_, producer_, wait_step); }));
-      if (outcome == TruncateEvents::Outcome::waits) return false;
-      HW_TRY(check_deliveries());
-      event_kind_ = TruncateEvents::Kind::none;
-      if (outcome == TruncateEvents::Outcome::compacted && capture_task() != nullptr) {
-        report_unsent(event_table_, fmt::format("The compacted topic {} rejects truncate events, so target tables may "
-                                                "keep rows of {} that no longer exist; set its cleanup.policy=delete",
-                                                record.topic, event_table_));
-        return true;
-      }
+      HW_ASSIGN(const bool is_ready, prepare_event(record));
+      if (!is_ready) return false;
     }
     const auto encoded = pipeline_.encode(record);
     if (!encoded && encoded.error().error.is_retriable()) return repeatable(encoded.error().describe());
     if (!encoded && encoded.error().error.cause == TaskError::Cause::schema_refused)
       return fatal(encoded.error().describe());
     if (!encoded) return skip(record.topic, encoded.error().describe());
-    return write_record(*encoded);
+    return is_captured_ ? write_event(record, *encoded) : write_record(*encoded);
+  }
+
+  // For a truncate event, or the end of a re-read.
+  Done prepare_event(Record& record) {
+    HW_TRY(topics_.prepare(record.topic));
+    bool is_compacted = false;
+    if (is_captured_) {
+      HW_ASSIGN(is_compacted, histories_.is_compacted(record.topic, TopicHistories::Age::current));
+    }
+    HW_ASSIGN(const std::optional<std::int32_t> partitions,
+              blocking([&] { return truncate_events_.prepare(record, event_kind_, producer_, wait_step); }));
+    if (!partitions) return false;
+    if (is_compacted && is_truncate_) CompactedRecords::add_key(record, truncated_key_, pipeline_);
+    if (is_compacted && !is_truncate_ && !record.key.value.is_null()) compacted_.begin_end_mark(*partitions);
+    event_kind_ = TruncateEvents::Kind::none;
+    HW_TRY(check_deliveries());
+    return true;
+  }
+
+  Done write_event(const Record& event, kafka::Record record) {
+    bool needs_key = is_truncate_ && record.key;
+    if (!record.key) {
+      HW_ASSIGN(needs_key, histories_.is_compacted(event.topic, TopicHistories::Age::recent));
+    }
+    if (needs_key) record = compacted_.with_unique_key(record);
+    do {
+      HW_ASSIGN(const bool is_sent, write_record(compacted_.part_of(record)));
+      if (!is_sent) return false;
+    } while (compacted_.next_part());
+    if (is_truncate_) histories_.on_truncate(event, wall_clock_ms());
+    return true;
   }
 
   void report_unsent(const std::string& table, const std::string& problem) {
@@ -330,6 +364,7 @@ class BatchWriter {
   const std::unique_ptr<SourceTask>& task_;
   SourceCommits& commits_;
   AbortingRecords& aborting_;
+  TopicHistories& histories_;
   const bool is_transactional_ = commits_.is_transactional();
   SourceBatch batch_;
   std::span<const CopiedRecord> copied_;  // of a CopyingSourceTask; batch_ has them too unless bytes pass
@@ -337,8 +372,13 @@ class BatchWriter {
   bool is_transformed_ = false;           // the next of them
   TruncateEvents::Kind event_kind_ = {};  // of that record, until it is prepared
   std::string event_table_;               // of that record, if it has a kind
+  bool is_captured_ = false;              // that record is a CaptureTask's
+  bool is_truncate_ = false;              // and its truncate event
+  RowKey row_key_ = RowKey::no;           // of its table
+  Schema truncated_key_;
+  CompactedRecords compacted_;
   TruncateEvents truncate_events_{runner_.config().producer, runner_.runtime()};
-  SourceTopics topics_{runner_, runner_.runtime()};
+  SourceTopics topics_{runner_, runner_.runtime(), histories_};
   std::set<std::uint32_t> rewound_;  // streams, since the last poll
   std::int64_t transaction_begun_ms_ = 0;
   std::int64_t skipped_refusals_ = 0;

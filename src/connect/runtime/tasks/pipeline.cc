@@ -7,6 +7,7 @@
 #include "common/http/message.h"
 #include "connect/api/change_headers.h"
 #include "serde/cdc/column_types.h"
+#include "serde/cdc/compaction.h"
 #include "serde/cdc/event.h"
 
 namespace highwater::connect {
@@ -61,7 +62,8 @@ std::unexpected<RecordError> Pipeline::blame(ConverterRole role, TaskError error
 }
 
 Result<void, RecordError> Pipeline::decode(const kafka::Received& received, Record& record) {
-  auto key = key_->decode(received.key, received);
+  const bool has_key = std::ranges::count(received.headers, cdc::no_key_header, &kafka::Header::key) == 0;
+  auto key = key_->decode(has_key ? received.key : std::nullopt, received);
   if (!key) return blame(ConverterRole::key, key.error());
   auto value = value_->decode(received.value, received);
   if (!value) return blame(ConverterRole::value, value.error());
@@ -73,6 +75,7 @@ Result<void, RecordError> Pipeline::decode(const kafka::Received& received, Reco
   record.headers.clear();
   for (const kafka::Header& header : received.headers) {
     if (header.key == cdc::column_types_header) continue;  // no sink needs it, and its converter may not read it
+    if (header.key == cdc::no_key_header) continue;
     auto decoded = header_->decode(header.value, received);
     if (!decoded) return blame(ConverterRole::header, decoded.error());
     record.headers.push_back({std::string(header.key), std::move(*decoded)});

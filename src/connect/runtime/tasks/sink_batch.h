@@ -32,7 +32,12 @@ struct SinkBatch {
       Record& record = records.emplace_back();
       record.origin = {received, &origin};
       const auto converted = pipeline.decode(origin, record);
-      const auto verdict = converted ? pipeline.transform(record) : std::unexpected(converted.error());
+      // Such a tombstone only marks the end of a re-read in a compacted topic.
+      const bool is_mark =
+          !origin.value && std::ranges::count(origin.headers, reread_end_header, &kafka::Header::key) > 0;
+      const auto verdict = !converted ? std::unexpected(converted.error())
+                           : is_mark  ? Verdict::drop
+                                      : pipeline.transform(record);
       if (verdict && *verdict == Verdict::keep) continue;
       const auto is_wanted = [](const Header& header) {
         return header.key == reread_end_header || header.key == operation_header;

@@ -42,7 +42,11 @@ class SourceRunner final : public WorkerSourceContext {
     HW_ASSIGN(task_, config().type->start_source(config().own, *this));
     for (const auto& [id, aborting] : aborting_records_)
       writer_->copying_task()->hold_back(aborting.partition, aborting.record, time_until(aborting.retry_at_ms));
-    if (const CaptureTask* capture = writer_->capture_task()) start_capture(*capture);
+    if (CaptureTask* capture = writer_->capture_task()) {
+      HW_TRY(histories_.start(TopicHistories::IsNew{start_offsets_.empty()}));
+      capture->follow_compaction([this](const std::string& topic) { return histories_.compaction_lag(topic); });
+      start_capture(*capture);
+    }
     commit_at_ms_ = monotonic_ms() + commit_interval_ms();
     started_ms_ = progress_ms_ = monotonic_ms();
     // A task that copies from Kafka takes turns through its consumer.
@@ -59,7 +63,7 @@ class SourceRunner final : public WorkerSourceContext {
                                               EndsTracker::Wakers{waker(), environment_.on_statement});
     writer_->reports().track_ends(tracker);
     stated_topics_.reset();
-    describer_.emplace(*this, runtime());
+    describer_.emplace(*this, runtime(), histories_);
     capture_facts_.on_started(std::move(tracker));
     environment_.on_new_gap();
   }
@@ -161,7 +165,7 @@ class SourceRunner final : public WorkerSourceContext {
       transaction_timeout_ms_ = whole_number<std::int64_t>(settings["transaction.timeout.ms"]).value_or(INT32_MAX);
     }
     HW_ASSIGN(auto producer, task_result("Creating the producer", kafka::Producer::open(settings, runtime())));
-    writer_.emplace(*this, task_, commits_, aborting_records_, std::move(producer));
+    writer_.emplace(*this, task_, commits_, aborting_records_, histories_, std::move(producer));
     if (!is_transactional_) return {};
     // Before, because starting transactions fences the producer of a successor, which has the same id. After, because
     // the fencing by newer tasks may have preceded this producer.
@@ -229,6 +233,7 @@ class SourceRunner final : public WorkerSourceContext {
     CaptureTask* const capture = writer_->capture_task();
     EndsTracker* const tracker = ends_tracker();
     if (commits_.may_poll()) {
+      if (capture != nullptr) histories_.remove_truncated();
       if (tracker != nullptr) capture->on_request(tracker->requests());
       if (tracker != nullptr && tracker->is_read()) capture->on_reader();
       HW_TRY(writer_->poll());
@@ -319,7 +324,10 @@ class SourceRunner final : public WorkerSourceContext {
 
   TaskResult<> complete(const SourceCommits::Commit& commit) {
     running_offset_.reset();
+    // Only a truncate event that readers see may remove records. After a crash before the offsets, it is sent again.
+    if (!is_transactional_) histories_.on_committed();
     HW_TRY(is_transactional_ ? commit_transaction(commit.offsets) : store_offsets(commit.offsets));
+    if (is_transactional_) histories_.on_committed();
     for (const SourceOffset& stored : commit.offsets)
       if (writer_->capture_task() != nullptr && stored.offset.contains(running_member)) running_offset_ = stored;
     commits_.on_committed();
@@ -361,6 +369,7 @@ class SourceRunner final : public WorkerSourceContext {
   bool has_backlog_ = false;                       // as the last poll suggests
   BatchWriter::AbortingRecords aborting_records_;  // they outlast the task
   CaptureEnds::Patterns stated_topics_;
+  TopicHistories histories_{*this, environment_};
   std::optional<TableDescriber> describer_;
   std::unique_ptr<SourceTask> task_;
   std::optional<BatchWriter> writer_;  // exists while the task does

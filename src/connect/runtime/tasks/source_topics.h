@@ -4,23 +4,25 @@
 #include "connect/runtime/config/copy_topics.h"
 #include "connect/runtime/tasks/source_commits.h"
 #include "connect/runtime/tasks/task_runner.h"
+#include "connect/runtime/tasks/topic_histories.h"
 
 namespace highwater::connect {
 
 class SourceTopics {
  public:
   enum class Checked : bool { all, added };
-  SourceTopics(TaskRunner& runner, const kafka::Runtime& runtime) : runner_(runner), runtime_(runtime) {}
+  SourceTopics(TaskRunner& runner, const kafka::Runtime& runtime, TopicHistories& histories)
+      : runner_(runner), runtime_(runtime), histories_(histories) {}
 
   // Before each record.
-  TaskResult<> prepare(std::string_view topic) {
+  TaskResult<> prepare(std::string_view topic, RowKey key = RowKey::no) {
     if (current_ == topic) return {};
     runner_.track_topic(current_.emplace(topic));
     if (!ids_.try_emplace(*current_).second) return {};
     has_new_ = true;
-    return create(*current_);
+    return create(*current_, key);
   }
-  TaskResult<> create(const std::string& topic) {
+  TaskResult<> create(const std::string& topic, RowKey key) {
     const ConnectorConfig& config = runner_.config();
     const auto& rules = config.topic_rules;
     const bool is_copied = holds_copied_rows(config.own, topic);
@@ -31,6 +33,7 @@ class SourceTopics {
     });
     kafka::NewTopic wanted = rules.empty() ? kafka::NewTopic() : (rule == rules.end() ? rules.back() : *rule).topic;
     wanted.name = topic;
+    if (is_copied && histories_.create(wanted, key, rules.empty() ? config.producer : config.admin)) return {};
     if (is_copied) keep_all_events(wanted);
     if (!rules.empty()) return ensure_topic(config.admin, runtime_, std::move(wanted));
     // With the producer's rights, with which the brokers would otherwise create it.
@@ -73,6 +76,7 @@ class SourceTopics {
  private:
   TaskRunner& runner_;
   const kafka::Runtime& runtime_;
+  TopicHistories& histories_;
   std::optional<std::string> current_;      // of the batch's last record
   std::map<std::string, std::string> ids_;  // empty if unknown
   bool has_new_ = false;

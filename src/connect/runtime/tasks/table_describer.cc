@@ -33,7 +33,7 @@ void TableDescriber::describe(const CaptureTask& task, const TableShapes& shapes
   shapes_ = shapes;
   std::erase_if(described_, [&](const auto& entry) { return !shapes->contains(entry.first); });
   auto next = std::make_shared<TableDefinitions>();
-  std::set<std::string> new_topics;
+  std::map<std::string, RowKey> new_topics;
   TopicSets doubtful;
   for (const auto& [name, shape] : *shapes) {
     Described& described = described_[name];
@@ -44,7 +44,8 @@ void TableDescriber::describe(const CaptureTask& task, const TableShapes& shapes
     if (described.shape != shape) {
       const bool had_topic = described.table != nullptr;
       described = transform(shape);
-      if (described.table && !had_topic) new_topics.insert(described.topic);
+      if (described.table && !had_topic)
+        new_topics.emplace(described.topic, RowKey{static_cast<bool>(shape->sample.key.schema)});
     }
     // Of the tables that a router merges, the first speaks for the topic.
     if (described.table) next->tables.try_emplace(described.topic, described.table);
@@ -81,20 +82,22 @@ TableDescriber::Described TableDescriber::transform(std::shared_ptr<const TableS
 }
 
 // A failure is only logged, because the table's first row creates its topic anyway.
-void TableDescriber::create_topics(std::set<std::string> topics) {
+void TableDescriber::create_topics(std::map<std::string, RowKey> topics) {
+  std::set<std::string> names;
+  for (const auto& [topic, key] : topics) names.insert(topic);
   const ConnectorConfig& config = runner_.config();
   if (auto admin = open_task_admin(config.producer, runtime_, probe_timeout))
-    if (const auto metadata = admin->describe_topics(topics))
+    if (const auto metadata = admin->describe_topics(names))
       for (const auto& [name, facts] : metadata->topics)
         if (facts) topics.erase(name);
-  SourceTopics source_topics(runner_, runtime_);
-  for (const std::string& topic : topics) {
+  SourceTopics source_topics(runner_, runtime_, histories_);
+  for (const auto& [topic, key] : topics) {
     if (runner_.is_cancelled()) return;
     // A stream of events leaves its topics to the brokers, which wait for the first record.
     const bool is_left_to_brokers =
         config.topic_rules.empty() && !holds_copied_rows(config.own, topic) && runner_.worker().creates_topics;
-    const TaskResult<> created =
-        is_left_to_brokers ? ensure_topic(config.producer, runtime_, {.name = topic}) : source_topics.create(topic);
+    const TaskResult<> created = is_left_to_brokers ? ensure_topic(config.producer, runtime_, {.name = topic})
+                                                    : source_topics.create(topic, key);
     if (!created)
       runner_.log().warn("Cannot create topic {} yet; it will be created when the table's first row is written: {}",
                          topic, created.error().text);

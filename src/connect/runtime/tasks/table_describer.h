@@ -10,13 +10,15 @@
 #include "connect/api/capture_task.h"
 #include "connect/runtime/tasks/table_definitions.h"
 #include "connect/runtime/tasks/task_runner.h"
+#include "connect/runtime/tasks/topic_histories.h"
 
 namespace highwater::connect {
 
 class TableDescriber {
  public:
   // The references outlive it.
-  TableDescriber(TaskRunner& runner, const kafka::Runtime& runtime) : runner_(runner), runtime_(runtime) {}
+  TableDescriber(TaskRunner& runner, const kafka::Runtime& runtime, TopicHistories& histories)
+      : runner_(runner), runtime_(runtime), histories_(histories) {}
 
   // It may block if the shapes have changed.
   void describe(const CaptureTask& task, const TableShapes& shapes);
@@ -30,10 +32,11 @@ class TableDescriber {
   };
 
   Described transform(std::shared_ptr<const TableShape> shape);
-  void create_topics(std::set<std::string> topics);
+  void create_topics(std::map<std::string, RowKey> topics);
 
   TaskRunner& runner_;
   const kafka::Runtime& runtime_;
+  TopicHistories& histories_;
   TableShapes shapes_;
   std::map<std::string, Described> described_;  // by table; it stays while that is in doubt
   SharedDefinitions definitions_;

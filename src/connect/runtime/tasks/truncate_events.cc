@@ -12,15 +12,11 @@
 #include "connect/runtime/transforms/change_event.h"
 
 namespace highwater::connect {
-namespace {
 
-// The batch stays, so an outage of Kafka does not replace the task.
 std::unexpected<TaskError> lookup_error(const std::string& topic, const kafka::Error& error) {
   auto failed = kafka_error("Looking up topic " + topic, error);
   return failed.error().is_retriable() ? repeatable(failed.error().text) : failed;
 }
-
-}  // namespace
 
 std::string table_of_event(const Record& record) {
   if (!is_change_event(record.value)) return any_table;
@@ -51,17 +47,14 @@ TaskResult<kafka::TopicFacts> TruncateEvents::describe(const std::string& topic)
   return lookup_error(topic, facts.error());
 }
 
-TaskResult<TruncateEvents::Outcome> TruncateEvents::prepare(Record& record, Kind kind, kafka::Producer& producer,
-                                                            Milliseconds limit) {
-  if (!producer.flush(limit)) return Outcome::waits;
-  if (kind != Kind::truncate) return Outcome::ready;
+TaskResult<std::optional<std::int32_t>> TruncateEvents::prepare(Record& record, Kind kind, kafka::Producer& producer,
+                                                                Milliseconds limit) {
+  if (!producer.flush(limit)) return std::nullopt;
   HW_ASSIGN(const kafka::TopicFacts facts, describe(record.topic));
-  // Without the right to see the settings, a refusal of the event shows them.
-  if (auto settings = admin_->describe_settings(kafka::Owner::topic, record.topic);
-      settings && (*settings)["cleanup.policy"].value.value_or("").contains("compact"))
-    return Outcome::compacted;
+  const auto count = static_cast<std::int32_t>(facts.partitions.size());
+  if (kind != Kind::truncate) return count;
   // Also with one partition, since the topic may have more when a sink reads the event.
-  const kafka::Partitions partitions = partitions_of_topic(record.topic, std::ssize(facts.partitions));
+  const kafka::Partitions partitions = partitions_of_topic(record.topic, count);
   std::string text = "topic:" + facts.id;
   if (!partitions.empty()) {
     for (const auto& [partition, end] : admin_->list_offsets(partitions, kafka::latest)) {
@@ -71,7 +64,7 @@ TaskResult<TruncateEvents::Outcome> TruncateEvents::prepare(Record& record, Kind
   }
   record.headers.push_back({std::string(partition_ends_header), {Type::string, Value::string(text)}});
   record.partition = 0;
-  return Outcome::ready;
+  return count;
 }
 
 }  // namespace highwater::connect

@@ -15,6 +15,9 @@ namespace highwater::connect {
 // SCHEMA.TABLE or DATABASE.TABLE from the source block; any_table for a record that is no change event.
 std::string table_of_event(const Record& record);
 
+// The batch stays, so an outage of Kafka does not replace the task.
+std::unexpected<TaskError> lookup_error(const std::string& topic, const kafka::Error& error);
+
 class TruncateEvents {
  public:
   enum class Kind : std::uint8_t { none, truncate, reread_end };
@@ -25,13 +28,10 @@ class TruncateEvents {
   TruncateEvents(const kafka::Config& producer_config, const kafka::Runtime& runtime)
       : config_(producer_config), runtime_(runtime) {}
 
-  enum class Outcome : std::uint8_t {
-    ready,
-    waits,      // the call must be repeated
-    compacted,  // the topic would refuse the event for its null key
-  };
   // Waits up to `limit` until Kafka has the records that precede this one, and adds the header to a truncate event.
-  TaskResult<Outcome> prepare(Record& record, Kind kind, kafka::Producer& producer, Milliseconds limit);
+  // Returns the topic's number of partitions, or nothing if the call must be repeated.
+  TaskResult<std::optional<std::int32_t>> prepare(Record& record, Kind kind, kafka::Producer& producer,
+                                                  Milliseconds limit);
 
  private:
   // Without id and partitions if the topic does not exist yet.

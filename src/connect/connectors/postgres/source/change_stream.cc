@@ -303,6 +303,8 @@ TaskResult<> ChangeStream::append_events(StreamTable& table, char operation, std
                     name, format_lsn(message_.lsn), taken.error().text)));
   }
   number_events(name, records, first);
+  if (appended && operation == 'u' && options_->is_copy && !is_delivered_)
+    incremental_->refills().on_update(*table.events, change, Clock::now());
   if (appended || is_delivered_) return {};
   // The log keeps this change as it is, whatever the replica identity becomes.
   if (options_->is_copy && table.events->lacks_key(change)) {

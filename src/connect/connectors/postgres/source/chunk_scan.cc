@@ -90,7 +90,7 @@ TaskResult<std::string> ChunkScan::look_for_keys(postgres::Connection& connectio
   const auto list = join_items(keys.values, ", ",
                                [](const Texts& key) { return "(" + quoted_list(key, postgres::quote_text) + ")"; });
   const std::string condition = fmt::format("({}) IN ({})", quoted_list(keys.columns, postgres::quote_name), list);
-  if (!chunk.progress.last.empty()) return condition;
+  if (!chunk.progress.last.empty() || request_.refills) return condition;
   const auto names = map_items(columns, &capture::Column::name);
   HW_ASSIGN(const postgres::Rows existing,
             connection.query(fmt::format("SELECT DISTINCT {} FROM {} WHERE {} AND ({})",

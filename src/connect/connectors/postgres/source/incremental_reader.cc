@@ -57,6 +57,7 @@ void IncrementalReader::on_transaction(std::uint32_t id, std::vector<Record>& re
 TaskResult<> IncrementalReader::advance(Lsn lsn, SourceBatch& batch) {
   reached_ = lsn;
   points_.pass(lsn);
+  refills_.hand_over(machine_, Clock::now());
   return machine_.advance(batch.records, capture::SnapshotMachine::Stream{batch.ends_transaction});
 }
 
@@ -64,6 +65,7 @@ void IncrementalReader::add_to(Json& offset) const {
   machine_.add_to(offset);
   points_.add_to(offset);
   repeats_.add_to(offset);
+  refills_.add_to(offset);
 }
 
 bool IncrementalReader::take_check_request() {

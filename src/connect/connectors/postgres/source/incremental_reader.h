@@ -18,6 +18,7 @@
 #include "connect/connectors/postgres/source/chunk_scan.h"
 #include "connect/connectors/postgres/source/log_end.h"
 #include "connect/connectors/postgres/source/position.h"
+#include "connect/connectors/postgres/source/refills.h"
 #include "connect/connectors/postgres/source/whole_read.h"
 
 namespace highwater::connect::postgres_source {
@@ -35,6 +36,7 @@ class IncrementalReader final : private capture::SnapshotReader {
         context_(context),
         points_(offset),
         repeats_(offset, options),
+        refills_(offset),
         machine_(offset, *this, gaps, context, Clock::now) {}
 
   capture::SnapshotMachine& machine() { return machine_; }
@@ -53,6 +55,7 @@ class IncrementalReader final : private capture::SnapshotReader {
   // The transactions whose changes it must leave out.
   const ReadPoints& read_points() const { return points_; }
   capture::Repeats& repeats() { return repeats_; }
+  Refills& refills() { return refills_; }
 
   // With each batch of the stream, when the transactions before `lsn` are delivered.
   TaskResult<> advance(Lsn lsn, SourceBatch& batch);
@@ -102,6 +105,7 @@ class IncrementalReader final : private capture::SnapshotReader {
   SourceContext& context_;
   ReadPoints points_;
   capture::Repeats repeats_;
+  Refills refills_;
   std::deque<std::uint32_t> streamed_;  // the latest transactions that no chunk has seen yet
   Lsn reached_ = 0;
   Lsn ahead_until_ = 0;

@@ -148,6 +148,8 @@ class ChangeSource final : public CaptureTask {
     gaps_.on_unsent(table, problem, offsets);
   }
 
+  void follow_compaction(const CompactionLag& lag) override { incremental_.refills().follow_compaction(lag); }
+
   bool states_boundaries() const override { return options_.streams(); }
   void on_request(std::int64_t number) override { probe_.on_request(number); }
   void on_reader() override { watch_.on_reader(); }
