@@ -79,11 +79,13 @@ highwater_module(connect/connectors/mysql/types PARSER
 highwater_module(connect/connectors/mysql/source PARSER CONNECTORS mysql_source
   DEPS client/internal common/foundation/crypto common/foundation/json common/http connect/api connect/connectors/capture connect/connectors/mysql/binlog
     connect/connectors/mysql/catalog connect/connectors/mysql/client connect/connectors/mysql/schema connect/connectors/mysql/types serde/cdc
-  COLD_FILES added_tables chunk_query connector definition.* history.* obstacles old_offsets options schema_changes server)
+  COLD_FILES added_tables chunk_query connector definition.* history.* obstacles old_offsets options schema_changes server
+  ADMIN_FILES setup)
 highwater_module(connect/connectors/postgres/source PARSER CONNECTORS postgres_source
   DEPS common/foundation/crypto common/foundation/json common/http common/io/linux connect/api connect/connectors/capture
     connect/connectors/postgres/catalog connect/connectors/postgres/client serde/cdc serde/datetime
-  COLD_FILES catalog catalog_poll column_history connector descriptions handover history obstacles options publication table_watch)
+  COLD_FILES catalog catalog_poll column_history connector descriptions handover history obstacles options publication table_watch
+  ADMIN_FILES setup)
 highwater_module(connect/verify/comparison DEPS common/foundation/crypto common/foundation/json common/http connect/api serde/datetime)
 highwater_module(connect/verify/repair COLD DEPS connect/verify/comparison)
 highwater_module(connect/verify COLD
@@ -98,7 +100,8 @@ highwater_module(connect/migration/command ADMIN
   DEPS toolkit/framework toolkit/service_client common/http common/io/linux common/program connect/api connect/migration/plan)
 highwater_module(connect/runtime/rest ADMIN
   DEPS toolkit/usage/map common/foundation/json common/foundation/regex common/http common/http/server common/program
-    common/protocol/api connect/api connect/connectors/capture connect/connectors/postgres/source connect/migration/plan connect/runtime/cluster connect/runtime/config
+    common/protocol/api connect/api connect/connectors/capture connect/connectors/mysql/source connect/connectors/postgres/source
+    connect/migration/plan connect/runtime/cluster connect/runtime/config
     connect/runtime/storage connect/runtime/tasks connect/verify service/host)
 highwater_module(connect/connectors/files/local CONNECTORS file DEPS common/io/linux connect/api)
 highwater_module(connect/connectors/datagen CONNECTORS datagen

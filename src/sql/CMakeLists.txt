@@ -11,7 +11,7 @@ highwater_module(sql/functions
   LIBRARIES PkgConfig::XXHASH)
 highwater_module(sql/expression DEPS serde/datetime sql/functions sql/syntax sql/types)
 highwater_module(sql/catalog COLD DEPS common/foundation/json sql/expression sql/syntax sql/types)
-highwater_module(sql/formats DEPS common/foundation/json serde/cdc serde/datetime serde/plain serde/registry sql/catalog sql/types streams/operators)
+highwater_module(sql/formats DEPS common/foundation/json serde/avro serde/cdc serde/datetime serde/plain serde/registry sql/catalog sql/types streams/operators)
 highwater_module(sql/plan COLD DEPS sql/catalog sql/expression sql/functions sql/syntax sql/types)
 highwater_module(sql/execution
   DEPS client/internal common/foundation/crypto common/foundation/json serde/cdc serde/datetime sql/catalog sql/expression sql/formats
@@ -40,7 +40,7 @@ highwater_module(sql/server COLD
     common/io sql/execution sql/pgwire sql/pgwire/catalog sql/shell streams/cuts streams/operators streams/runtime streams/state
   DEFINITIONS HIGHWATER_VERSION="${PROJECT_VERSION}"
   HOT_FILES inserts object_splitter print result_writer streamed_results
-  ADMIN_FILES assertions connectors definition_.* descriptions headless listings owner_routes queries_file topic_uses)
+  ADMIN_FILES assertions connectors .*database_sources? definition_.* descriptions headless listings owner_routes queries_file source_.* topic_uses)
 highwater_module(sql/testing ADMIN
   DEPS common/foundation/crypto common/foundation/json serde/datetime sql/catalog sql/engine sql/execution sql/formats sql/plan sql/syntax
     streams/driver

@@ -176,7 +176,7 @@ class SqlPlanner {
     for (auto entry = listed.items().rbegin(); entry != listed.items().rend(); ++entry) {
       const Json& definition = *entry;
       const std::string& id = definition["id"].text();
-      if (declared_.contains(id)) continue;
+      if (declared_.contains(id) || !definition.contains("removal")) continue;
       const std::string object = definition_label(definition);
       if (definition["hasHiddenUse"] == Json(true)) needed_by_.emplace(id, "a query that you may not see");
       if (planner_.wanted.scope.covers_sql(definition["target"].text())) {

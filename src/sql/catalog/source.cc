@@ -4,6 +4,7 @@
 #include <array>
 
 #include "sql/catalog/catalog.h"
+#include "sql/catalog/keyless.h"
 #include "sql/syntax/parser.h"
 #include "sql/types/database_type.h"
 
@@ -166,7 +167,7 @@ Columns Source::star_columns() const {
       if (const Column* column = find(find(each) != nullptr ? each : upper_case(each))) all.push_back(*column);
     if (!has_envelope) return all;
     for (const Column& added : columns)
-      if (std::ranges::count(all, added.name, &Column::name) == 0) all.push_back(added);
+      if (std::ranges::count(all, added.name, &Column::name) == 0 && !is_row_id(added)) all.push_back(added);
     return all;
   }
   all = with_role(columns, ColumnRole::key);

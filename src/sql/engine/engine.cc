@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "common/foundation/base/whole_number.h"
+#include "sql/catalog/database_source.h"
 #include "sql/engine/captured_types.h"
 #include "sql/engine/compatibility.h"
 #include "sql/engine/definitions.h"
@@ -65,7 +66,12 @@ void make_replacing(Statement& statement) {
 
 std::string kind_word(SourceKind kind) { return kind == SourceKind::stream ? "Stream" : "Table"; }
 
-SqlResult<void> check_query_limit(std::size_t count, const Properties& properties) {
+// The tables of CREATE SOURCE have a limit of their own.
+SqlResult<void> check_query_limit(const Statement& statement, const Engine& engine, const Properties& properties) {
+  const auto counts = [&](const std::string& target) { return source_of_table(engine.catalog(), target) == nullptr; };
+  if (!counts(statement.name)) return {};
+  std::size_t count = 1;
+  for (const auto& [id, query] : engine.queries()) count += counts(query.target->name) ? 1U : 0U;
   const auto limit = whole_number<std::size_t>(property_or(properties, "ksql.query.persistent.active.limit", "1000"));
   if (!limit) return invalid("ksql.query.persistent.active.limit must be a whole number.");
   if (count <= *limit) return {};
@@ -340,7 +346,7 @@ SqlResult<Command> Engine::complete(Command command, const Statement& parsed, En
   HW_ASSIGN(command.partitions, choose_partitions(statement, command, environment));
   if (starts_query(statement, command) && command.query_id.empty()) {
     HW_ASSIGN(command.query_id, choose_query_id(statement));
-    if (!queries_.contains(command.query_id)) HW_TRY(check_query_limit(queries_.size() + 1, properties));
+    if (!queries_.contains(command.query_id)) HW_TRY(check_query_limit(statement, *this, properties));
   }
   if (command.renews && !statement.query) {
     // Inferred columns stay as they are.

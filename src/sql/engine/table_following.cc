@@ -8,6 +8,7 @@
 #include <ranges>
 #include <utility>
 
+#include "sql/catalog/keyless.h"
 #include "sql/engine/compatibility.h"
 #include "sql/formats/change_event_format.h"
 #include "sql/formats/model.h"
@@ -117,6 +118,7 @@ class Follower {
     sort_by(result_.columns, [&](const Column& it) { return earlier_place_of(it); });
     if (has_all_columns()) result_.absent = described_.absent;
     result_.described = described_.columns;
+    add_row_id(result_);
     return std::move(result_);
   }
 
@@ -168,7 +170,6 @@ class Follower {
     } else if (!was_known || (before != nullptr && has_same_type(before->type, now->type))) {
       next.type = with_details(column, *now, definition_);
     }
-    if (!definition_.key) next.role = column.role;
     if (column.name == table_.timestamp_column) result_.timestamp_column = next.name;
     keep(column, std::move(next));
   }
@@ -244,6 +245,7 @@ SqlResult<void> infer_described_columns(Source& table, const StatedDefinition& d
                     table.topic, quote_identifier(unreadable->name)));
   table.columns = table.described = described.columns;
   sort_by(table.columns, [](const Column& it) { return it.role == ColumnRole::key ? 0 : 1; });
+  add_row_id(table);
   table.shown = std::move(described.shown);
   table.absent = std::move(described.absent);
   table.described_ms = definition.time_ms;

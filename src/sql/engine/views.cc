@@ -5,6 +5,7 @@
 #include <ranges>
 #include <utility>
 
+#include "sql/catalog/database_source.h"
 #include "sql/engine/engine.h"
 #include "sql/expression/binder.h"
 #include "sql/plan/relation.h"
@@ -267,6 +268,14 @@ std::vector<std::string> Engine::readers_of(const std::set<std::string>& names) 
 }
 
 std::vector<std::string> Engine::dependents_of(const Statement& drop) const {
+  if (drop.kind == StatementKind::drop_database) {
+    std::set<std::string> tables;
+    if (const auto found = catalog_.databases.find(drop.name); found != catalog_.databases.end())
+      for (const SourcePtr& table : tables_of(*found->second, catalog_)) tables.insert(table->name);
+    std::vector<std::string> readers = readers_of(tables);
+    std::erase_if(readers, [&](const std::string& name) { return tables.contains(name); });
+    return readers;
+  }
   if (drop.kind != StatementKind::drop_schema) {
     std::vector<std::string> readers = readers_of({drop.name});
     readers.pop_back();

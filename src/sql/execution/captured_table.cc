@@ -4,8 +4,10 @@
 #include <ranges>
 
 #include "serde/cdc/headers.h"
+#include "sql/catalog/keyless.h"
 #include "sql/execution/fault_ledger.h"
 #include "sql/execution/keyed_state.h"
+#include "sql/execution/keyless_events.h"
 #include "sql/formats/change_event_format.h"
 #include "sql/formats/internal_format.h"
 #include "streams/operators/task_context.h"
@@ -15,6 +17,10 @@ namespace {
 
 using streams::Event;
 using streams::TaskContext;
+
+constexpr const char* unmatched_text =
+    "It has no key, and cannot be matched with a row. Such a table needs complete old rows (REPLICA IDENTITY FULL) in "
+    "a topic with one partition";
 
 // What the copy needs of a record (docs/formats/sql.md).
 struct CapturedChange {
@@ -79,7 +85,9 @@ class ChangeReader {
       change.data = boundary_of(event, change.topic_id.as_string());
     } else if (event.key == nullptr) {
       if (table_.faults && event.value != nullptr)
-        table_.faults->report_unreadable(*event.origin, "It has no key, so its table needs a primary key");
+        table_.faults->report_unreadable(*event.origin, is_keyless(*table_.source)
+                                                            ? unmatched_text
+                                                            : "It has no key, so its table needs a primary key");
       return context_.drop(streams::DropCause::null_key);
     } else if (change.operation == cdc::Operation::upsert) {
       change.data = Value::structure(row_at(table_.reader(event)));
@@ -375,6 +383,7 @@ class TableCopy {
 streams::NodeId add_captured_table(const CapturedTable& table, streams::NodeId events, const OperatorContext& context) {
   streams::Graph& graph = context.graph;
   const Source& source = *table.source;
+  if (is_keyless(source)) events = add_row_ids(graph, events, table.name + "-copies");
   streams::NodeId node = add_operator<ChangeReader>(graph, events, "", table, context.log);
   const CodecPtr keys = internal_codec(source.columns_of(RecordPart::key).size());
   if (!table.has_one_partition) {

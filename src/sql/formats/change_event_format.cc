@@ -7,6 +7,7 @@
 #include <cmath>
 
 #include "common/foundation/base/whole_number.h"
+#include "serde/avro/conventions.h"
 #include "serde/cdc/column_types.h"
 #include "serde/cdc/compaction.h"
 #include "serde/cdc/headers.h"
@@ -16,6 +17,7 @@
 #include "serde/plain/avro_logical_type.h"
 #include "serde/plain/conversion.h"
 #include "serde/plain/field_index.h"
+#include "sql/catalog/keyless.h"
 #include "sql/formats/model.h"
 #include "sql/formats/written_record_reader.h"
 #include "sql/formats/written_type.h"
@@ -132,7 +134,10 @@ std::optional<std::size_t> captured_member(const serde::TypedValue& row, std::st
     if (other == name) return i;
     if (!found && serde::equal_ignoring_case(other, name)) found = i;
   }
-  return found;
+  // A converter with scrub.invalid.names has changed it.
+  if (found || serde::avro::is_valid_name(name)) return found;
+  const std::string valid = serde::avro::scrubbed(name);
+  return serde::avro::is_valid_name(valid) ? captured_member(row, valid) : std::nullopt;
 }
 
 constexpr std::string_view collation_prefix = "collate:";
@@ -274,7 +279,11 @@ class ChangeEventCodec final : public RowCodec, public streams::HeaderCodec {
  public:
   ChangeEventCodec(const Source& source, RecordPart part, const Columns& columns, const RegistryPtr& registry,
                    FailedValues failed)
-      : reader_(source, part, registry), part_(part), unwraps_(source.has_envelope), declared_ms_(source.described_ms) {
+      : reader_(source, part, registry),
+        part_(part),
+        unwraps_(source.has_envelope),
+        is_keyless_(is_keyless(source)),
+        declared_ms_(source.described_ms) {
     for (const Column& column : source.columns) declared_.push_back(column.name);
     for (const Column& column : columns) {
       fields_.push_back({column.name, to_schema(column.type)});
@@ -298,6 +307,7 @@ class ChangeEventCodec final : public RowCodec, public streams::HeaderCodec {
   }
 
   streams::Result<bool> decode(std::string_view bytes, void* object) override {
+    if (is_keyless_ && part_ == RecordPart::key) return false;  // the table may have had one earlier
     const streams::HeaderSpan headers = headers_ != nullptr ? *headers_ : streams::HeaderSpan();
     if (part_ == RecordPart::key && find_header(headers, cdc::no_key_header)) return false;
     const serde::Result<serde::TypedValue> record = reader_.read(bytes, headers);
@@ -389,6 +399,7 @@ class ChangeEventCodec final : public RowCodec, public streams::HeaderCodec {
     }
     if (!event) return bad_record(event.error().text);
     row = event->operation == cdc::Operation::upsert ? columns_of(record, *event) : Row(fields_.size());
+    if (is_keyless_) row.push_back(old_row_of(record, *event));
     row.push_back(Value::int32(std::to_underlying(event->operation)));
     // Only PostgreSQL omits values. Both events have the position of their update.
     const bool changes_key = has_new_key || find_header(headers, cdc::new_key_header);
@@ -398,8 +409,20 @@ class ChangeEventCodec final : public RowCodec, public streams::HeaderCodec {
     return true;
   }
 
+  Value old_row_of(const serde::TypedValue& record, const cdc::Event& event) {
+    const char code = cdc::operation_code(record);
+    if (code != 'u' && code != 'd') return {};
+    const serde::TypedValue& old = code == 'd' ? event.row : event.before;
+    if (old.value.is_null()) return Value::bytes(unavailable_mark);
+    std::string of_new_row = std::exchange(problem_, {});
+    Value row = Value::structure(convert_row(old, fields_, {}));
+    problem_ = std::move(of_new_row);
+    return row;
+  }
+
   Row columns_of(const serde::TypedValue& record, const cdc::Event& event) {
-    const auto omitted = event.may_have_placeholders ? placeholders_.find(event.row) : std::vector<std::size_t>();
+    const auto omitted =
+        event.may_have_placeholders && !is_keyless_ ? placeholders_.find(event.row) : std::vector<std::size_t>();
     if (unwraps_) {
       Row row = convert_row(event.row, fields_, omitted);
       if (problem_.empty()) note_changed_types(record, event.row, row);
@@ -514,6 +537,7 @@ class ChangeEventCodec final : public RowCodec, public streams::HeaderCodec {
   WrittenRecordReader reader_;
   RecordPart part_;
   bool unwraps_;
+  bool is_keyless_;
   std::int64_t declared_ms_;
   std::vector<serde::Field> fields_;
   std::vector<ReadColumn> columns_;    // for each of them
@@ -605,6 +629,12 @@ ChangeFacts ChangeFacts::of(const void* value) {
   if (value == nullptr) return {};
   const std::span<const Value> facts = std::span(row_at(value)).last(3);
   return {static_cast<cdc::Operation>(facts[0].as_int()), facts[1], facts[2]};
+}
+
+KeylessChange KeylessChange::of(const void* value) {
+  const std::span<const Value> row = row_at(value);
+  const std::size_t width = row.size() - 4;
+  return {row.first(width), row[width]};
 }
 
 bool is_unavailable(const Value& value) {

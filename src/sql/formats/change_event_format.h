@@ -48,6 +48,14 @@ struct ChangeFacts {
   static ChangeFacts of(const void* value);
 };
 
+// Of a value of a table without a key, which has the old row before its ChangeFacts.
+struct KeylessChange {
+  std::span<const serde::Value> after;
+  const serde::Value& before;  // a struct; null for an insert, and unavailable if the event lacks it
+
+  static KeylessChange of(const void* value);
+};
+
 // Whether it stands for a value that an update has left unchanged, and that the database did not send.
 bool is_unavailable(const serde::Value& value);
 

@@ -143,7 +143,9 @@ SqlResult<void> check_format(const Source& source, RecordPart part) {
     if (!format_holds(format.kind, column.type))
       return refuse(fmt::format("column {} of type {}", quote_identifier(column.name), column.type.text()));
   }
-  if (!columns.empty() && !format.schema_id && (uses_registry(format.kind) || is_protobuf(format.kind))) {
+  // SQL never writes change events, so a described table may have any names.
+  if (!columns.empty() && !format.schema_id && source.described.empty() &&
+      (uses_registry(format.kind) || is_protobuf(format.kind))) {
     HW_TRY(about_schema(source, part, generate_schema(source, part)));
   }
   return {};

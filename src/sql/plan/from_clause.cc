@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "common/foundation/base/whole_number.h"
+#include "sql/catalog/keyless.h"
 #include "sql/plan/join_order.h"
 #include "sql/plan/json_spellings.h"
 #include "sql/plan/ksql_rules.h"
@@ -174,8 +175,8 @@ SqlResult<FromClause::Input> FromClause::read_source(const Relation& relation) c
     node->keys[0].columns.resize(source->columns_of(RecordPart::key).size());
     node->window.reset();
   }
-  const bool has_own_order =
-      source->has_own_star() || (source->shown && source->has_envelope && is_postgres_pull(context_));
+  const bool has_own_order = source->has_own_star() || is_keyless(*source) ||
+                             (source->shown && source->has_envelope && is_postgres_pull(context_));
   if (context_.rules.keeps_record_keys && !has_own_order)
     return Input{relation.alias, node, ksql_star(*source, query_, context_.use)};
   for (const Column& column : source->star_columns()) input.star.push_back(column.name);

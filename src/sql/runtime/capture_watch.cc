@@ -10,6 +10,7 @@
 #include "common/foundation/base/whole_number.h"
 #include "common/io/linux/clock.h"
 #include "common/io/linux/wait.h"
+#include "sql/catalog/database_source.h"
 
 namespace highwater::sql {
 namespace {
@@ -486,6 +487,8 @@ void CaptureWatch::follow_catalog(const LogState& state) {
     for (const auto& [topic, since] : asked_)
       names.insert({std::string(cdc::capture_status_topic), cdc::scoped_status_topic(topic)});
   }
+  for (const auto& [name, source] : state.engine.catalog().databases)
+    names.insert({std::string(cdc::capture_status_topic), cdc::scoped_status_topic(source->prefix + '.')});
   tables_.clear();
   follower_.keep_only(state.engine.catalog());
   for (const auto& [name, source] : state.engine.catalog().sources) {

@@ -32,6 +32,7 @@ std::string action_of(const Statement& statement) {
   if (changes_function(kind)) return verb + " FUNCTION";
   if (changes_view(kind)) return verb + " VIEW";
   if (changes_schema(kind)) return verb + " SCHEMA";
+  if (changes_database(kind)) return verb + " SOURCE";
   if (kind == Kind::insert_select) return "INSERT SELECT";
   if (kind == Kind::alter_system) return "ALTER SYSTEM";
   if (kind == Kind::create_type || kind == Kind::drop_type) return verb + " TYPE";

@@ -14,6 +14,7 @@
 #include "sql/runtime/query_properties.h"
 #include "sql/server/audit.h"
 #include "sql/server/conditions.h"
+#include "sql/server/database_sources.h"
 #include "sql/server/statements.h"
 #include "sql/server/topic_uses.h"
 
@@ -73,27 +74,6 @@ SqlResult<Statement> with_query_id(const Session& session, const Statement& stat
                    .text = fmt::format("{} `{}`;", statement.kind == Kind::pause ? "PAUSE" : "RESUME", query->id),
                    .name = query->id,
                    .position = statement.position};
-}
-
-// The statements that CASCADE stands for. Another request may drop the same views meanwhile.
-SqlResult<std::vector<Statement>> dependent_drops(const Session& session, const Statement& statement,
-                                                  const Engine& engine) {
-  std::vector<Statement> drops;
-  if (!statement.cascades) return drops;
-  const Rights rights(*session.user, engine);
-  HW_TRY(rights.check_names(statement));
-  for (const std::string& name : engine.dependents_of(statement)) {
-    HW_ASSIGN(const bool is_visible, is_granted(rights.require_relation(name, {})));
-    if (!is_visible)
-      return denied(fmt::format("Cannot drop {}, because something that you may not see depends on it.",
-                                quote_identifier(statement.name)));
-    const SourcePtr source = engine.catalog().find_source(name);
-    const std::string_view kind = !source ? "VIEW" : source->is_view ? "MATERIALIZED VIEW" : to_sql(source->kind);
-    HW_ASSIGN(Statement drop, parse_statement({fmt::format("DROP {} IF EXISTS {};", kind, quote_identifier(name))}));
-    drop.position = statement.position;
-    drops.push_back(std::move(drop));
-  }
-  return drops;
 }
 
 // For what has no topic whose ACLs could decide.
@@ -160,17 +140,6 @@ SqlResult<void> check_may_create(const Session& session, const std::string& topi
   return refusal.error().kind == ErrorKind::denied ? SqlResult<void>(refusal) : SqlResult<void>();
 }
 
-Json status_entity(const Statement& statement, const Applied& applied, const std::string& query_id,
-                   std::int64_t sequence) {
-  const Json status = Json::object(
-      {{"status", "SUCCESS"}, {"message", applied.message}, {"queryId", query_id.empty() ? Json() : Json(query_id)}});
-  Json json =
-      entity("currentStatus", statement,
-             {{"commandId", command_id(statement)}, {"commandStatus", status}, {"commandSequenceNumber", sequence}});
-  for (const std::string& warning : applied.warnings) json.find("warnings")->push(Json::object({{"message", warning}}));
-  return json;
-}
-
 SqlResult<Command> prepare_command(const Session& session, const Statement& statement, const Engine& engine,
                                    Environment& environment, Effects effects) {
   if (!session.replaced_query) return engine.prepare(statement, session.properties(), environment, effects);
@@ -193,6 +162,7 @@ SqlResult<Validated> validate_one(const Session& session, const Statement& state
   const Rights rights(*session.user, engine, &session.backend.queries);
   HW_TRY(rights.check_names(statement));
   HW_TRY(rights.to_change(statement));
+  HW_TRY(check_respects_sources(session, statement, engine));
   HW_TRY(check_server_wide(session, statement, engine));
   if (statement.kind == Kind::alter_system) {
     HW_ASSIGN(const PropertyRule* rule, find_property(statement.name));
@@ -270,20 +240,6 @@ void await_replacement(Session& session, const PersistentQuery& query, Applied& 
   session.state = session.backend.commands.state();
 }
 
-SqlResult<void> check_server_may_run(const Session& session, const std::string& query_id, const Engine& engine) {
-  // With such a setting, queries do not run as the server's user.
-  const auto is_login = [](const auto& setting) {
-    return setting.first.contains(".sasl.") || setting.first.contains(".ssl.");
-  };
-  if (query_id.empty() || session.user->acts_as_service() ||
-      std::ranges::any_of(session.backend.settings.streams, is_login))
-    return {};
-  const auto missing =
-      services::find_missing_own_right(session.backend.context, permissions_of(engine.queries().at(query_id).latest()));
-  if (!missing) return {};
-  return denied(fmt::format("The query would run as the SQL server's own user. {}.", *missing));
-}
-
 std::string settings_warning(const Session& session, const PersistentQuery& query) {
   if (session.user->acts_as_service()) return "";
   const services::Permission needed{Operation::describe_configs, api::AclResource::topic, query.target->topic};
@@ -324,7 +280,7 @@ SqlResult<Json> run_one(Session& session, const Statement& statement) {
       return entity("warning_entity", statement, {{"message", expected.message}});
     return status_entity(statement, expected, "", session.state->sequence);
   }
-  HW_TRY(check_server_may_run(session, first.query_id, copy));
+  if (!first.query_id.empty()) HW_TRY(check_server_may_run(session, copy.queries().at(first.query_id).latest()));
   if (expected.topic_to_delete) HW_TRY(check_topic_unused(session, expected.topic_to_delete->topic));
   // An owner that cannot be checked is refused before anything is created.
   if (!first.query_id.empty()) HW_TRY(backend.owners.record(*first.owner, copy.queries().at(first.query_id).latest()));
@@ -398,6 +354,48 @@ SqlResult<Applied> result_of_all(const Statement& statement) { return Engine().a
 
 }  // namespace
 
+SqlResult<std::vector<Statement>> dependent_drops(const Session& session, const Statement& statement,
+                                                  const Engine& engine) {
+  std::vector<Statement> drops;
+  if (!statement.cascades) return drops;
+  const Rights rights(*session.user, engine);
+  HW_TRY(rights.check_names(statement));
+  for (const std::string& name : engine.dependents_of(statement)) {
+    HW_ASSIGN(const bool is_visible, is_granted(rights.require_relation(name, {})));
+    if (!is_visible)
+      return denied(fmt::format("Cannot drop {}, because something that you may not see depends on it.",
+                                quote_identifier(statement.name)));
+    const SourcePtr source = engine.catalog().find_source(name);
+    const std::string_view kind = !source ? "VIEW" : source->is_view ? "MATERIALIZED VIEW" : to_sql(source->kind);
+    HW_ASSIGN(Statement drop, parse_statement({fmt::format("DROP {} IF EXISTS {};", kind, quote_identifier(name))}));
+    drop.position = statement.position;
+    drops.push_back(std::move(drop));
+  }
+  return drops;
+}
+
+Json status_entity(const Statement& statement, const Applied& applied, const std::string& query_id,
+                   std::int64_t sequence) {
+  const Json status = Json::object(
+      {{"status", "SUCCESS"}, {"message", applied.message}, {"queryId", query_id.empty() ? Json() : Json(query_id)}});
+  Json json =
+      entity("currentStatus", statement,
+             {{"commandId", command_id(statement)}, {"commandStatus", status}, {"commandSequenceNumber", sequence}});
+  for (const std::string& warning : applied.warnings) json.find("warnings")->push(Json::object({{"message", warning}}));
+  return json;
+}
+
+SqlResult<void> check_server_may_run(const Session& session, const PersistentQuery& query) {
+  // With such a setting, queries do not run as the server's user.
+  const auto is_login = [](const auto& setting) {
+    return setting.first.contains(".sasl.") || setting.first.contains(".ssl.");
+  };
+  if (session.user->acts_as_service() || std::ranges::any_of(session.backend.settings.streams, is_login)) return {};
+  const auto missing = services::find_missing_own_right(session.backend.context, permissions_of(query));
+  if (!missing) return {};
+  return denied(fmt::format("The query would run as the SQL server's own user. {}.", *missing));
+}
+
 std::string command_id(const Statement& statement) {
   const Kind kind = statement.kind;
   if (controls_queries(kind)) {
@@ -411,8 +409,9 @@ std::string command_id(const Statement& statement) {
   if (changes_function(kind)) type = "function";
   if (changes_view(kind)) type = "view";
   if (changes_schema(kind)) type = "schema";
-  constexpr Kind dropping[] = {Kind::drop_source, Kind::drop_type, Kind::drop_function, Kind::drop_view,
-                               Kind::drop_schema};
+  if (changes_database(kind)) type = "source";
+  constexpr Kind dropping[] = {Kind::drop_source, Kind::drop_type,   Kind::drop_function,
+                               Kind::drop_view,   Kind::drop_schema, Kind::drop_database};
   const char* action = std::ranges::count(dropping, kind) > 0 ? "drop" : "create";
   if (kind == Kind::alter_source || kind == Kind::rename_view) action = "alter";
   return fmt::format("{}/`{}`/{}", type, statement.name, action);

@@ -6,6 +6,7 @@
 #include <map>
 #include <set>
 
+#include "sql/catalog/database_source.h"
 #include "sql/engine/function_definition.h"
 #include "sql/runtime/processing_guarantee.h"
 #include "sql/runtime/query_properties.h"
@@ -52,6 +53,7 @@ class DefinitionLister {
     for (const auto& [name, function] : functions)
       HW_TRY(add(function->statement, "FUNCTION " + quote_identifier(name), engine_.function_owner(name)));
     for (const std::string& name : engine_.catalog().schemas) {
+      if (source_of_schema(engine_.catalog(), name) != nullptr) continue;
       const std::string schema = "SCHEMA " + quote_identifier(name);
       HW_TRY(add("CREATE " + schema + ";", schema, engine_.schema_owner(name)));
     }
@@ -85,6 +87,10 @@ class DefinitionLister {
     HW_ASSIGN(const std::vector<SourcePtr> sources, session_.rights().visible_sources());
     for (const SourcePtr& source : sources) {
       if (source->name == session_.backend.settings.processing_log.stream) continue;
+      if (const DatabaseSource* database = source_of_table(engine_.catalog(), source->name)) {
+        add_database(*database);
+        continue;
+      }
       HW_ASSIGN(Json* const entry,
                 add(source->statement, fmt::format("{} {}", to_sql(source->kind), quote_identifier(source->name)),
                     engine_.source_owner(source->name)));
@@ -92,6 +98,16 @@ class DefinitionLister {
       if (source->derived && engine_.query_of(source->name) == nullptr) omit(*entry, "its query was terminated");
     }
     return {};
+  }
+
+  // It stands for its tables, and has no removal, since no file can declare it.
+  void add_database(const DatabaseSource& source) {
+    const std::string id = "database " + source.name;
+    if (entries_.contains(id)) return;
+    ids_.push_back(id);
+    entries_[id] = Json::object(
+        {{"id", id}, {"kind", "source"}, {"name", source.name}, {"target", source.name}, {"owner", source.owner}});
+    omit(entries_[id], "its statement has the login to a database");
   }
 
   // The statement of a derived source names other sources and their columns.

@@ -4,6 +4,7 @@
 #include <string>
 
 #include "sql/runtime/pull_query.h"
+#include "sql/syntax/database_clause.h"
 #include "sql/syntax/lexer.h"
 
 namespace highwater::sql {
@@ -55,8 +56,10 @@ http::Response statement_error(const Error& error, std::string_view statement, s
   std::string message = prefix + error.message();
   std::string text(statement);
   // A configuration may hold passwords, and responses are often logged. A syntax error quotes a token.
-  if (const auto start = before_connector_config(statement)) {
-    text = std::string(*start) + "WITH (...);";
+  const auto start = before_connector_config(statement);
+  const auto login = find_database_login(statement);
+  if (start || login) {
+    text = start ? std::string(*start) + "WITH (...);" : text.substr(0, *login) + "'...';";
     if (error.quote_bytes > 0) message = message.substr(0, message.size() - error.quote_bytes) + ".";
   }
   const int code = status == 400 ? 40001 : status * 100;

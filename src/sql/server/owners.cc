@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "service/host/cluster_user.h"
+#include "sql/catalog/database_source.h"
 #include "sql/runtime/cluster.h"
 #include "sql/server/rights.h"
 
@@ -104,8 +105,10 @@ SqlResult<Json> Owners::record(const services::User& user, const PersistentQuery
 
 SqlResult<void> Owners::check_share(const services::User& user, const Engine& engine) const {
   const std::size_t limit = settings_.max_persistent_queries_per_user;
-  const auto owned = std::ranges::count_if(engine.queries(),
-                                           [&](const auto& entry) { return entry.second.creator == user.principal(); });
+  const auto owned = std::ranges::count_if(engine.queries(), [&](const auto& entry) {
+    return entry.second.creator == user.principal() &&
+           source_of_table(engine.catalog(), entry.second.target->name) == nullptr;
+  });
   if (user.is_anonymous() || std::cmp_less(owned, limit)) return {};
   return refusal(
       fmt::format("{} may own at most {} persistent queries. Terminate one, or raise "

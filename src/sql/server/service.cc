@@ -14,6 +14,7 @@
 #include "sql/server/queries.h"
 #include "sql/server/query_status.h"
 #include "sql/server/renewal.h"
+#include "sql/server/source_tables.h"
 #include "sql/server/statements.h"
 #include "sql/server/topic_uses.h"
 #include "sql/server/upstream.h"
@@ -92,6 +93,7 @@ class SqlService final : public services::Service {
     backend_.connect.cancel();
     backend_.commands.stop();
     if (headless_) headless_->stop();
+    source_tables_.stop();
     backend_.replacements.stop();
     backend_.captures.stop();
     backend_.answers.stop();
@@ -239,6 +241,7 @@ class SqlService final : public services::Service {
 
   ClientsPtr probe_;
   Backend backend_;
+  SourceTables source_tables_{backend_};
   std::unique_ptr<HeadlessMode> headless_;  // null without a queries file
 };
 

@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "sql/server/audit.h"
+#include "sql/server/database_sources.h"
 #include "sql/server/errors.h"
 #include "sql/server/inserts.h"
 #include "sql/server/row_changes.h"
@@ -50,6 +51,9 @@ Handler handler_of(Kind kind) {
                                                    {Kind::show_properties, show_properties},
                                                    {Kind::show_types, show_types},
                                                    {Kind::show_variables, show_variables},
+                                                   {Kind::show_databases, show_database_sources},
+                                                   {Kind::create_database, create_database_source},
+                                                   {Kind::drop_database, drop_database_source},
                                                    {Kind::show_connectors, show_connectors},
                                                    {Kind::show_plugins, show_plugins},
                                                    {Kind::describe_source, describe_source},
@@ -61,7 +65,7 @@ Handler handler_of(Kind kind) {
                                                    {Kind::refresh_view, refresh_view},
                                                    {Kind::assert_topic, assert_topic},
                                                    {Kind::assert_schema, assert_schema}};
-  if (is_command(kind)) return run_command;
+  if (is_command(kind) && !changes_database(kind)) return run_command;
   const auto found = handlers.find(kind);
   return found == handlers.end() ? refuse : found->second;
 }
@@ -86,8 +90,9 @@ class Validator {
   SqlResult<void> check(const Statement& statement) {
     const Handler handler = handler_of(statement.kind);
     if (handler == change_session || handler == refuse) HW_TRY(handler(session_, statement));
-    // Later statements may need what an ASSERT waits for.
-    has_waited_ = has_waited_ || handler == assert_topic || handler == assert_schema;
+    // Later statements may need what an ASSERT waits for, or the tables of a source.
+    has_waited_ =
+        has_waited_ || handler == assert_topic || handler == assert_schema || handler == create_database_source;
     if (has_waited_) return {};
     if (handler == insert_values) {
       HW_TRY(insert_target(session_, statement));
@@ -97,7 +102,7 @@ class Validator {
       HW_TRY(insert_target(session_, statement));
       HW_TRY(evaluate_delete(statement, state_->engine.catalog()));
     }
-    if (handler != run_command) return {};
+    if (!is_command(statement.kind)) return {};
     HW_ASSIGN(const Applied applied, validate_command(session_, statement, state_->engine, environment_));
     if (applied.topic_to_delete) environment_.assume_deleted(applied.topic_to_delete->topic);
     return {};

@@ -18,6 +18,12 @@ SqlResult<void> create_processing_log_stream(Session& session, const std::vector
 SqlResult<Applied> validate_command(const Session& session, const Statement& statement, Engine& engine,
                                     ClusterEnvironment& environment);
 SqlResult<Json> run_command(Session& session, const Statement& statement);
+// The statements that CASCADE stands for. Another request may drop the same views meanwhile.
+SqlResult<std::vector<Statement>> dependent_drops(const Session& session, const Statement& statement,
+                                                  const Engine& engine);
+SqlResult<void> check_server_may_run(const Session& session, const PersistentQuery& query);
+Json status_entity(const Statement& statement, const Applied& applied, const std::string& query_id,
+                   std::int64_t sequence);
 // The key of its record in the command topic.
 std::string command_id(const Statement& statement);
 // Records what a query that does not run yet finds in its topics.

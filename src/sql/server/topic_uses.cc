@@ -156,7 +156,7 @@ void add_use_route(Backend& backend, http::Router& router) {
                    {.run = http::Run::thread, .audit = http::Audit::denials, .accepts = {"topic"}});
 }
 
-SqlResult<void> check_topic_unused(const Session& session, const std::string& topic) {
+SqlResult<Properties> find_topic_uses(const Session& session, const std::set<std::string>& topics) {
   const Backend& backend = session.backend;
   const auto ask_connect = [&](http::ClientRequest request) {
     request.url.insert(0, backend.settings.connect_url);
@@ -170,22 +170,37 @@ SqlResult<void> check_topic_unused(const Session& session, const std::string& to
   const auto is_removed = [&](const usage::Dependent& dependent) {
     return dependent.kind == usage::Kind::producer || dependent.name.starts_with(backend.settings.prefix());
   };
-  const auto map = usage::survey(session.clients->admin(), known, topic);
-  if (!map) return cluster_error("Cannot find out whether topic " + topic + " is in use", map.error());
-  const usage::Verdict verdict = map->verdict_on(topic, is_removed);
-  if (verdict.state != usage::Verdict::State::in_use) return {};
-  // Groups that are hidden from the user may be the server's own, which only the server can tell.
-  const bool has_no_visible_use = std::ranges::all_of(map->uses_of(topic), [&](const usage::Use& use) {
-    return use.dependent->is_hidden || use.dependent->kind == usage::Kind::schema || is_removed(*use.dependent);
-  });
-  if (has_no_visible_use) {
-    const auto own = usage::survey(backend.own_clients->admin(), known, topic);
-    if (own && own->verdict_on(topic, is_removed).state != usage::Verdict::State::in_use) return {};
+  const std::string only = topics.size() == 1 ? *topics.begin() : "";
+  const auto map = usage::survey(session.clients->admin(), known, only);
+  if (!map)
+    return cluster_error(
+        "Cannot find out whether " + (only.empty() ? "the topics are" : "topic " + only + " is") + " in use",
+        map.error());
+  std::optional<kafka::Result<usage::UseMap>> own;
+  Properties uses;
+  for (const std::string& topic : topics) {
+    const usage::Verdict verdict = map->verdict_on(topic, is_removed);
+    if (verdict.state != usage::Verdict::State::in_use) continue;
+    // Groups that are hidden from the user may be the server's own, which only the server can tell.
+    const bool has_no_visible_use = std::ranges::all_of(map->uses_of(topic), [&](const usage::Use& use) {
+      return use.dependent->is_hidden || use.dependent->kind == usage::Kind::schema || is_removed(*use.dependent);
+    });
+    if (has_no_visible_use) {
+      if (!own) own = usage::survey(backend.own_clients->admin(), known, only);
+      if (*own && (*own)->verdict_on(topic, is_removed).state != usage::Verdict::State::in_use) continue;
+    }
+    uses[topic] = verdict.reason;
   }
+  return uses;
+}
+
+SqlResult<void> check_topic_unused(const Session& session, const std::string& topic) {
+  HW_ASSIGN(const Properties uses, find_topic_uses(session, {topic}));
+  if (uses.empty()) return {};
   return invalid(
       fmt::format("Topic '{0}' is in use: {1}. To delete it anyway, leave out DELETE TOPIC, and then run: highwater "
                   "topic delete {0} --yes",
-                  topic, verdict.reason));
+                  topic, uses.at(topic)));
 }
 
 }  // namespace highwater::sql

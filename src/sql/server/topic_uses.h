@@ -11,5 +11,7 @@ namespace highwater::sql {
 void add_use_route(Backend& backend, http::Router& router);
 // Before DROP ... DELETE TOPIC: fails if a group, a connector or a mirror is known to use the topic.
 SqlResult<void> check_topic_unused(const Session& session, const std::string& topic);
+// Why each of these topics is in use by something else than this server, if it is.
+SqlResult<Properties> find_topic_uses(const Session& session, const std::set<std::string>& topics);
 
 }  // namespace highwater::sql

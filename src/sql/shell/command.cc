@@ -11,6 +11,7 @@
 #include "sql/shell/owner_command.h"
 #include "sql/shell/result_printer.h"
 #include "sql/shell/script_runner.h"
+#include "sql/syntax/database_clause.h"
 #include "sql/syntax/lexer.h"
 
 namespace highwater::sql {
@@ -23,7 +24,7 @@ constexpr int interrupted_status = 130;
 constexpr std::string_view shell_help = R"(End a statement with a semicolon. Tab completes, Ctrl-R searches the history,
 Ctrl-C stops a query, and exit or Ctrl-D leaves the shell.
 
-  SHOW STREAMS | TABLES | TOPICS | QUERIES | FUNCTIONS | PROPERTIES | CONNECTORS;
+  SHOW STREAMS | TABLES | TOPICS | QUERIES | FUNCTIONS | PROPERTIES | CONNECTORS | SOURCES;
   DESCRIBE name [EXTENDED];   DESCRIBE FUNCTION name;   EXPLAIN query_id;
   PRINT 'topic' FROM BEGINNING LIMIT 10;
   SELECT * FROM name;                  what it contains now
@@ -75,7 +76,7 @@ bool precedes_source(std::string_view text) {
 // A connector's configuration may hold passwords.
 bool may_hold_secrets(std::string_view text) {
   const std::string upper = upper_case(text);
-  return upper.contains("PASSWORD") || upper.contains("SECRET") ||
+  return upper.contains("PASSWORD") || upper.contains("SECRET") || find_database_login(text) ||
          (upper.contains("CONNECTOR") && upper.contains("WITH"));
 }
 

@@ -262,6 +262,19 @@ std::string connector_text(const Json& entity) {
          table(status["tasks"], {{"Task", "id"}, {"State", "state"}, {"Error", "trace"}});
 }
 
+std::string databases_text(const Json& entity) {
+  std::string notes;
+  for (const Json& source : entity["sources"].items())
+    for (const Json& problem : source["problems"].items())
+      notes += fmt::format("{}: {}\n", plain(source["name"]), plain(problem));
+  return table(entity["sources"], {{"Source", "name"},
+                                   {"Database", "database"},
+                                   {"Tables", "tables"},
+                                   {"Connector", "connector"},
+                                   {"Status", "state"}}) +
+         notes;
+}
+
 std::string assertion_text(const Json& entity) {
   std::string name = plain(entity[entity.contains("topicName") ? "topicName" : "subject"]);
   if (name.empty()) name = "Schema " + plain(entity["id"]);
@@ -281,6 +294,7 @@ std::string entity_text(const Json& entity) {
       {"kafka_topics", topics_text},
       {"kafka_topics_extended", topics_text},
       {"type_list", types_text},
+      {"source_list", databases_text},
       {"sourceDescription", [](It it) { return source_text(it["sourceDescription"]); }},
       {"source_descriptions", [](It it) { return each(it["sourceDescriptions"], source_text); }},
       {"queryDescription", [](It it) { return query_text(it["queryDescription"]); }},

@@ -13,6 +13,7 @@
 #include "common/foundation/base/whole_number.h"
 #include "common/io/linux/clock.h"
 #include "sql/shell/entity_text.h"
+#include "sql/syntax/database_clause.h"
 #include "sql/syntax/lexer.h"
 #include "sql/syntax/script.h"
 
@@ -50,7 +51,9 @@ std::string located(std::string_view message, const StatementText& text, std::st
   std::string line(script.substr(0, script.find_first_of("\r\n")));
   std::ranges::replace(line, '\t', ' ');
   const std::string head = fmt::format("{}line {}:{}: {}", file, at->line, at->column, message);
-  if (line.size() > max_shown_line_bytes || at->column > line.size() + 1) return head;
+  if (line.size() > max_shown_line_bytes || at->column > line.size() + 1 || find_database_login(line) ||
+      find_database_login(text.text))
+    return head;
   return fmt::format("{}\n  {}\n  {:>{}}", head, line, '^', width_of(line + ' ', at->column - 1) + 1);
 }
 

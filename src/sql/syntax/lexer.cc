@@ -14,24 +14,25 @@ constexpr std::string_view reserved_words[] = {
     "OUTER", "RIGHT",  "SELECT",  "THEN", "TRUE", "WHEN",  "WHERE",  "WINDOW",   "WITH",  "WITHIN"};
 
 constexpr std::string_view all_keywords[] = {
-    "ADD",          "ADVANCE",   "ALL",       "ALTER",      "AND",         "ARRAY",     "AS",        "ASSERT",
-    "BEGINNING",    "BETWEEN",   "BIGINT",    "BOOLEAN",    "BY",          "BYTES",     "CASE",      "CAST",
-    "CHANGES",      "COLUMN",    "CONNECTOR", "CONNECTORS", "CREATE",      "CROSS",     "CURRENT",   "DATE",
-    "DAYS",         "DECIMAL",   "DEFINE",    "DELETE",     "DESCRIBE",    "DISTINCT",  "DOUBLE",    "DROP",
-    "ELSE",         "EMIT",      "END",       "ESCAPE",     "EXISTS",      "EXPLAIN",   "EXTENDED",  "FALSE",
-    "FILTER",       "FINAL",     "FOLLOWING", "FROM",       "FULL",        "FUNCTION",  "FUNCTIONS", "GRACE",
-    "GROUP",        "HAVING",    "HEADER",    "HEADERS",    "HOPPING",     "HOURS",     "IF",        "ILIKE",
-    "IN",           "INNER",     "INSERT",    "INTEGER",    "INTERVAL",    "INTO",      "IS",        "JOIN",
-    "KEY",          "LATERAL",   "LEFT",      "LIKE",       "LIMIT",       "LIST",      "MAP",       "MATERIALIZED",
-    "MILLISECONDS", "MINUTES",   "NOT",       "NULL",       "OFFSET",      "ON",        "OR",        "OUTER",
-    "OVER",         "PARTITION", "PAUSE",     "PERIOD",     "PLUGINS",     "PRECEDING", "PRIMARY",   "PRINT",
-    "PROPERTIES",   "QUERIES",   "RANGE",     "REPLACE",    "RESUME",      "RETENTION", "RETURN",    "RETURNS",
-    "RIGHT",        "ROWS",      "RUN",       "SAMPLE",     "SCHEMA",      "SCRIPT",    "SECONDS",   "SELECT",
-    "SESSION",      "SET",       "SHOW",      "SINK",       "SIZE",        "SOURCE",    "STREAM",    "STREAMS",
-    "STRING",       "STRUCT",    "SUBJECT",   "SYSTEM",     "SYSTEM_TIME", "TABLE",     "TABLES",    "TERMINATE",
-    "THEN",         "TIME",      "TIMEOUT",   "TIMESTAMP",  "TOPIC",       "TOPICS",    "TRUE",      "TUMBLING",
-    "TYPE",         "TYPES",     "UNBOUNDED", "UNDEFINE",   "UNION",       "UNNEST",    "UNSET",     "VALUES",
-    "VARCHAR",      "VARIABLES", "VIEW",      "WHEN",       "WHERE",       "WINDOW",    "WITH",      "WITHIN"};
+    "ADD",          "ADVANCE",   "ALL",       "ALTER",      "AND",       "ARRAY",       "AS",        "ASSERT",
+    "BEGINNING",    "BETWEEN",   "BIGINT",    "BOOLEAN",    "BY",        "BYTES",       "CASE",      "CAST",
+    "CHANGES",      "COLUMN",    "CONNECTOR", "CONNECTORS", "CREATE",    "CROSS",       "CURRENT",   "DATE",
+    "DAYS",         "DECIMAL",   "DEFINE",    "DELETE",     "DESCRIBE",  "DISTINCT",    "DOUBLE",    "DROP",
+    "ELSE",         "EMIT",      "END",       "ESCAPE",     "EXISTS",    "EXPLAIN",     "EXTENDED",  "FALSE",
+    "FILTER",       "FINAL",     "FOLLOWING", "FROM",       "FULL",      "FUNCTION",    "FUNCTIONS", "GRACE",
+    "GROUP",        "HAVING",    "HEADER",    "HEADERS",    "HOPPING",   "HOURS",       "IF",        "ILIKE",
+    "IN",           "INNER",     "INSERT",    "INTEGER",    "INTERVAL",  "INTO",        "IS",        "JOIN",
+    "KEY",          "LATERAL",   "LEFT",      "LIKE",       "LIMIT",     "LIST",        "MAP",       "MATERIALIZED",
+    "MILLISECONDS", "MINUTES",   "NOT",       "NULL",       "OFFSET",    "ON",          "OR",        "OUTER",
+    "OVER",         "PARTITION", "PAUSE",     "PERIOD",     "PLUGINS",   "PRECEDING",   "PRIMARY",   "PRINT",
+    "PROPERTIES",   "QUERIES",   "RANGE",     "REPLACE",    "RESUME",    "RETENTION",   "RETURN",    "RETURNS",
+    "RIGHT",        "ROWS",      "RUN",       "SAMPLE",     "SCHEMA",    "SCRIPT",      "SECONDS",   "SELECT",
+    "SESSION",      "SET",       "SHOW",      "SINK",       "SIZE",      "SOURCE",      "SOURCES",   "STREAM",
+    "STREAMS",      "STRING",    "STRUCT",    "SUBJECT",    "SYSTEM",    "SYSTEM_TIME", "TABLE",     "TABLES",
+    "TERMINATE",    "THEN",      "TIME",      "TIMEOUT",    "TIMESTAMP", "TOPIC",       "TOPICS",    "TRUE",
+    "TUMBLING",     "TYPE",      "TYPES",     "UNBOUNDED",  "UNDEFINE",  "UNION",       "UNNEST",    "UNSET",
+    "VALUES",       "VARCHAR",   "VARIABLES", "VIEW",       "WHEN",      "WHERE",       "WINDOW",    "WITH",
+    "WITHIN"};
 
 bool is_digit(char c) { return c >= '0' && c <= '9'; }
 char to_upper(char c) { return c >= 'a' && c <= 'z' ? static_cast<char>(c - 'a' + 'A') : c; }

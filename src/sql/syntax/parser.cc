@@ -4,6 +4,7 @@
 
 #include <set>
 
+#include "sql/syntax/database_clause.h"
 #include "sql/syntax/grammar.h"
 
 namespace highwater::sql {
@@ -207,7 +208,10 @@ class StatementParser {
     }
     if (out_.value == "SINK") in_.unexpected("CREATE SINK CONNECTOR");
     out_.read_only = !std::exchange(out_.value, {}).empty();
-    if (!source_kind()) in_.unexpected();
+    if (!source_kind()) {
+      if (out_.read_only && !out_.or_replace && !in_.peek(1).is("(")) return database();
+      in_.unexpected();
+    }
     if_not_exists();
     source_name();
     if (in_.accept("(")) {
@@ -217,6 +221,17 @@ class StatementParser {
     properties();
     if (out_.columns.empty() && !out_.read_only && in_.accept("AS")) return query(Kind::create_as_select);
     return Kind::create_source;
+  }
+
+  // The text of a statement goes into commands and responses, so this one loses its URI and its settings.
+  Kind database() {
+    out_.read_only = false;
+    new_name();
+    out_.database = std::make_shared<DatabaseClause>(read_database_clause(in_));
+    properties();
+    out_.text = "CREATE SOURCE " + std::string(out_.conditional ? "IF NOT EXISTS " : "") + quote_identifier(out_.name) +
+                " FROM " + std::string(to_sql(out_.database->system)) + " '...';";
+    return Kind::create_database;
   }
 
   bool materialized_view() {
@@ -288,6 +303,8 @@ class StatementParser {
       kind = Kind::drop_view;
     } else if (in_.accept("SCHEMA")) {
       kind = Kind::drop_schema;
+    } else if (in_.accept("SOURCE")) {
+      kind = Kind::drop_database;
     } else if (!materialized_view() && !source_kind()) {
       in_.unexpected();
     }
@@ -296,7 +313,8 @@ class StatementParser {
     has_schema ? source_name() : name();
     if (kind == Kind::drop_function) out_.name = upper_case(out_.name);
     out_.delete_topic = kind == Kind::drop_source && in_.accept("DELETE", "TOPIC");
-    if (has_schema || kind == Kind::drop_schema) out_.cascades = !in_.accept("RESTRICT") && in_.accept("CASCADE");
+    if (has_schema || kind == Kind::drop_schema || kind == Kind::drop_database)
+      out_.cascades = !in_.accept("RESTRICT") && in_.accept("CASCADE");
     return kind;
   }
 
@@ -341,6 +359,7 @@ class StatementParser {
     if (in_.accept("TYPES")) return Kind::show_types;
     if (in_.accept("VARIABLES")) return Kind::show_variables;
     if (in_.accept("CONNECTOR", "PLUGINS")) return Kind::show_plugins;
+    if (in_.accept("SOURCES")) return Kind::show_databases;
     connector_kind();
     if (!in_.accept("CONNECTORS")) in_.unexpected();
     return Kind::show_connectors;
@@ -371,6 +390,7 @@ class StatementParser {
       inner->start = first.position;
       StatementParser(in_, *inner, views_).parse();
       inner->text.assign(first.text.begin(), in_.peek().text.end());
+      if (inner->database) in_.fail("This statement starts no query.", first.position, ErrorKind::invalid);
       out_.inner = std::move(inner);
     } else {
       out_.name = upper_case(resource_name());
@@ -471,7 +491,14 @@ SqlResult<Statement> parse_statement(const StatementText& source, const Variable
   Statement statement{.text = text, .start = source.start};
   StatementParser(in, statement, views).parse();
   in.accept(";");
-  return complete(in, std::move(statement));
+  SqlResult<Statement> parsed = complete(in, std::move(statement));
+  // The quoted token may be a URI with its password.
+  if (!parsed && parsed.error().quote_bytes > 0 && find_database_login(text)) {
+    Error& error = parsed.error();
+    error.text.resize(error.text.size() - std::exchange(error.quote_bytes, 0));
+    error.text += '.';
+  }
+  return parsed;
 }
 
 SqlResult<std::string> with_renamed_view(std::string_view script, const std::string& from, const std::string& schema,

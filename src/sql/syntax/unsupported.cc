@@ -286,7 +286,8 @@ std::optional<Error> find_operator(std::span<const Token> tokens, std::size_t st
 
 std::optional<Error> find_unsupported(std::span<const Token> tokens, std::size_t stop) {
   // Properties have a grammar of their own, and an operator in them may be part of a password.
-  if (match_at("SET|DEFINE|ASSERT", tokens, 0) || match_at("CREATE SINK|SOURCE CONNECTOR", tokens, 0))
+  if (match_at("SET|DEFINE|ASSERT", tokens, 0) || match_at("CREATE SINK|SOURCE CONNECTOR", tokens, 0) ||
+      (match_at("CREATE SOURCE", tokens, 0) && !match_at("CREATE SOURCE STREAM|TABLE", tokens, 0)))
     return std::nullopt;
   for (std::size_t before = stop; before > 0 && !tokens[before - 1].is("SELECT") && !tokens[before - 1].is("AS");
        --before)

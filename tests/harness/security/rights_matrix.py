@@ -171,6 +171,8 @@ CONNECT = [
     Call(f"PATCH {CONNECTOR}/offsets", RUN_SINK, {"offsets": [{"partition": {"kafka_topic": "b.data", "kafka_partition": 0},
                                                              "offset": {"kafka_offset": 0}}]}, "/connectors/b.stopped/offsets"),
     Call(f"DELETE {CONNECTOR}/offsets", RUN_SINK, path="/connectors/b.stopped/offsets"),
+    Call(f"DELETE {CONNECTOR}/slot", CHANGE_CONNECTOR, path="/connectors/b.stopped/slot"),
+    Call("PUT /highwater/setup", CHANGE_CONNECTOR, sink("b.new"), status=(400,)),  # a sink has none
     *calls(RUN_SINK, *(f"{method} {CONNECTOR}/verification" for method in ("GET", "DELETE", "POST")), path="/connectors/b.tables/verification"),
     Call(f"PUT {CONNECTOR}/owner", ALTER_CLUSTER, {"owner": "User:team-b"}), Call(f"PUT {CONNECTOR}/owner", RUN_SINK, {}),
     Call(f"PATCH {CONNECTOR}/config", RUN_SINK, {"errors.tolerance": "all"}), Call(f"PUT {CONNECTOR}/config", RUN_SINK, sink("b.sink")),
@@ -249,6 +251,10 @@ SQL = [
     sql("alter_system", f"{COMMAND} commands:ALTER_CONFIGS", "ALTER SYSTEM 'ksql.pull.queries.enable' = 'true';"),
     sql("describe_connector", SEE_CONNECTOR, "DESCRIBE CONNECTOR `b.sink`;"),
     sql("create_connector", RUN_SINK, "CREATE SINK CONNECTOR `b.sql` WITH ('connector.class'='FileStreamSink', 'topics'='b.data', 'file'='{files}/b.sql/out');"),
+    # The worker refuses the slot's name before it connects. tests/sql/blackbox/sql_database_source_test.py has a real database.
+    sql("create_database", f"{COMMAND} {CHANGE_CONNECTOR}",
+        "CREATE SOURCE b_shop FROM POSTGRES 'postgres://unused@127.0.0.1/unused' WITH ('name'='b.shop', 'slot.name'='-');", status=(400,)),
+    sql("drop_database", COMMAND, "DROP SOURCE IF EXISTS b_shop;"), sql("show_databases", "", "SHOW SOURCES;"),
     sql("drop_connector", CHANGE_CONNECTOR, "DROP CONNECTOR `b.sink`;"),
 ]
 

@@ -76,7 +76,7 @@ class Guide(DocTest):
         pages = {page.name: page.read_text(encoding="utf-8") for page in GUIDE.glob("*.md")}
         tested = {"lab.md", "applications.md", "sizing.md", "production.md"}
         tested |= {"troubleshooting.md", "tour.md", "operations.md", "secure-cluster.md", "maintenance.md", "takeover.md",
-                   "shared-installation.md"}  # by other tests
+                   "shared-installation.md", "live-views.md"}  # by other tests
         self.assertEqual({name for name, text in pages.items() if "```" in text}, tested)
 
 

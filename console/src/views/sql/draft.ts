@@ -8,7 +8,7 @@ const MAX_STORED_CHARACTERS = 1_000_000;
 /** By cluster and user. The browser may write its session storage to disk, but not this. */
 const drafts = new Map<string, string>();
 
-const mayHoldSecret = (text: string) => /connector|password|secret|jaas/i.test(text) && /['"]/.test(text);
+const mayHoldSecret = (text: string) => /connector|password|secret|jaas|:\/\//i.test(text) && /['"]/.test(text);
 
 /** A link's `sql` is added to the text and selected, so that Run runs only that. */
 export function useDraft(area: RefObject<HTMLTextAreaElement>): [string, (text: string) => void] {

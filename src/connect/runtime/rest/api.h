@@ -95,7 +95,10 @@ std::string migration_phase(const Api& api, const std::string& name);
 // Refuses a configuration from before that move, with which the connector's records would change their form.
 // During the move, it marks the connector's former defaults as kept.
 ApiResult<> check_migrated_settings(Api& api, ConfigWriter::Change& change);
+// Until those of a stopped connector have ended. A stopping task still commits, which would undo a change.
+ApiResult<> wait_for_tasks(Api& api, const std::string& name);
 
+void add_capture_routes(Api& api);
 void add_config_routes(Api& api);
 void add_status_routes(Api& api);
 void add_migration_routes(Api& api);

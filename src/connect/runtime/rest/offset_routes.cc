@@ -21,16 +21,6 @@ Reply get_offsets(Api& api, const Request& request) {
   return ok(Json::object({{"offsets", json_array(offsets, &SourceOffset::to_json)}}));
 }
 
-// A stopping task still commits, which would undo the change.
-ApiResult<> wait_for_tasks(Api& api, const std::string& name) {
-  for (const std::int64_t deadline = monotonic_ms() + task_stop_limit_ms;;) {
-    const auto statuses = api.environment().statuses.of_connector(name);
-    if (std::ranges::none_of(statuses, [](const auto& entry) { return entry.first.is_task(); })) return {};
-    if (monotonic_ms() > deadline || !api.worker().wait(Milliseconds(50)))
-      return api_error(409, fmt::format("The tasks of connector {} have not stopped yet; try again", name));
-  }
-}
-
 // The worker commits with its own credentials.
 ApiResult<> check_may_change(const Api& api, const services::User& user, const ConnectorState& state,
                              const std::vector<SourceOffset>& changes) {
@@ -96,6 +86,15 @@ Reply alter_offsets(Api& api, const Request& request) {
 }
 
 }  // namespace
+
+ApiResult<> wait_for_tasks(Api& api, const std::string& name) {
+  for (const std::int64_t deadline = monotonic_ms() + task_stop_limit_ms;;) {
+    const auto statuses = api.environment().statuses.of_connector(name);
+    if (std::ranges::none_of(statuses, [](const auto& entry) { return entry.first.is_task(); })) return {};
+    if (monotonic_ms() > deadline || !api.worker().wait(Milliseconds(50)))
+      return api_error(409, fmt::format("The tasks of connector {} have not stopped yet; try again", name));
+  }
+}
 
 void add_offset_routes(Api& api) {
   api.add("GET", "/connectors/{connector}/offsets", RouteKind::read, get_offsets);

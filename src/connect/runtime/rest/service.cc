@@ -50,7 +50,7 @@ class ConnectService final : public services::Service {
         owners_(context, *worker_),
         api_(context, *worker_, owners_, logs_) {
     for (const auto add : {add_worker_routes, add_config_routes, add_status_routes, add_offset_routes, add_use_routes,
-                           add_verify_routes, add_migration_routes, add_plugin_routes})
+                           add_verify_routes, add_migration_routes, add_plugin_routes, add_capture_routes})
       add(api_);
   }
 

@@ -7,6 +7,7 @@
 
 #include "common/foundation/base/murmur2.h"
 #include "common/foundation/base/text.h"
+#include "sql/catalog/keyless.h"
 #include "sql/syntax/lexer.h"
 #include "sql/syntax/parser.h"
 
@@ -47,12 +48,13 @@ Columns Snapshot::Entry::columns() const {
     for (const char* bound : {"WINDOWSTART", "WINDOWEND"}) all.push_back({bound, TypeKind::bigint});
   std::ranges::copy_if(source->columns, std::back_inserter(all),
                        [](const Column& it) { return it.role != ColumnRole::key; });
+  if (is_keyless(*source)) std::erase_if(all, is_row_id);
   for (Column& column : all) column.name = source->spelling(column.name);
   return all;
 }
 
 std::size_t Snapshot::Entry::key_width() const {
-  if (source->kind != SourceKind::table || source->has_own_star()) return 0;
+  if (source->kind != SourceKind::table || source->has_own_star() || is_keyless(*source)) return 0;
   return static_cast<std::size_t>(std::ranges::count(source->columns, ColumnRole::key, &Column::role)) +
          (source->window ? 2 : 0);
 }

@@ -503,7 +503,7 @@ TaskResult<> TableWatch::check_unpublished(Check& check, CapturedTable& table) {
   const std::string name = full_name(table.relation);
   const std::uint32_t id = table.relation.id;
   if (options_.publication_mode == "filtered" && table.is_logged && check.streamed && table.stays_writable() &&
-      !table.is_partitioned) {
+      (!table.is_partitioned || options_.publishes_via_root)) {
     const TaskResult<> published = publish_table(check.connection, table.relation, options_);
     if (!published && may_pass(published.error())) return retriable(published.error().text);
     table.is_published = table.is_member = published.has_value();
