@@ -31,7 +31,7 @@ highwater_module(sql/runtime
   DEPS client/internal common/foundation/crypto common/foundation/regex common/http common/io/linux common/machines/supervisor
     common/protocol/api serde/cdc serde/datetime service/host service/topic_log sql/catalog sql/engine sql/execution sql/formats sql/migration sql/plan sql/pull sql/syntax sql/types
     streams/cuts streams/driver streams/operators streams/runtime streams/state
-  COLD_FILES answer_watch capture_.* catch_up cluster command_.* cut_use persistent_queries processing_guarantee query_faults query_properties query_supervisor replacements row_writes server_group
+  COLD_FILES answer_watch capture_.* catch_up cluster command_.* cut_use earlier_tables persistent_queries processing_guarantee query_faults query_properties query_supervisor replacements row_writes server_group
     rows_topic settings source_routes spill_file staged_rows table_follower)
 highwater_module(sql/server COLD
   DEPS toolkit/usage/admin toolkit/usage/map

@@ -170,7 +170,7 @@ class SourceBuilder {
     const SourcePtr replaced = statement_.or_replace ? context_.catalog.find_source(source_.name) : nullptr;
     // The readers of a view rely on the names and the order of its columns.
     if (source_.is_view && (!replaced || replaced->shown)) source_.shown.emplace();
-    if (replaced && !context_.needs_new_topic) source_.columns = time_columns_of(*replaced);
+    if (replaced && !context_.takes_new_types) source_.columns = time_columns_of(*replaced);
     HW_ASSIGN(const auto plan, plan_query(*statement_.query, context_.catalog, context_.properties,
                                           QueryUse::persistent, &source_, context_.layout));
     const Source& input = *plan->analysis.sources[0].source;

@@ -18,6 +18,7 @@ struct DefinitionContext {
   Environment& environment;
   Effects effects;
   StateLayout layout;
+  bool takes_new_types = false;  // a replacement does not write its times in their earlier form
   bool needs_new_topic = false;  // a view's rows no longer fit the records in its topic
 };
 

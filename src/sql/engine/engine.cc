@@ -358,8 +358,13 @@ SqlResult<Command> Engine::complete(Command command, const Statement& parsed, En
     command.source = source;
   } else if (defines_source(statement)) {
     const Catalog current = catalog_for(command);
-    const DefinitionContext context{current, properties,          environment,
-                                    effects, layout_for(command), topic == ViewTopic::other};
+    const DefinitionContext context{current,
+                                    properties,
+                                    environment,
+                                    effects,
+                                    layout_for(command),
+                                    command.follows_tables,
+                                    topic == ViewTopic::other};
     HW_ASSIGN(definition, located(define(statement, context), statement.position));
     command.source = std::make_shared<Source>(definition->source);
   }
@@ -519,7 +524,7 @@ SqlResult<Applied> Engine::define_source(const Statement& statement, const Comma
   if (existing && command.renews) source->skips_errors = existing->skips_errors;
   if (existing && command.renews && !statement.query) source->statement = latest_source(statement.name)->statement;
   HW_TRY(check_source(*source));
-  if (existing) HW_TRY(check_replacement(*existing, *source, command.follows_tables));
+  if (existing) HW_TRY(check_replacement(*existing, *source, FollowsTables{command.follows_tables}));
   if (existing && existing->is_view) HW_TRY(check_readers(*source));
   source->disorder = existing ? existing->disorder : 0;
   source->order = existing ? existing->order : RowOrder::by_time;

@@ -55,6 +55,8 @@ class Environment {
   virtual SqlResult<std::optional<Columns>> captured_columns(const Source&) { return std::nullopt; }
   // Fails if a column of a captured table would round a key of its latest events.
   virtual SqlResult<void> check_captured_keys(const Source&) { return {}; }
+  // Whether a truncate event has removed the rows of all records that a captured table's topic has lost.
+  virtual SqlResult<bool> has_lost_only_truncated(const Source&) { return true; }
   // Null if no registry is configured.
   virtual RegistryPtr registry() = 0;
 };

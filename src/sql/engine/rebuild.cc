@@ -35,6 +35,15 @@ bool has_captured_rows(const Source& source, const TopicSettings& settings) {
   return source.has_envelope && settings.is_bounded;
 }
 
+// A topic that someone else has purged counts as one with a retention.
+SqlResult<std::optional<TopicSettings>> describe_input(const Source& source, Environment& environment) {
+  HW_ASSIGN(std::optional<TopicSettings> settings, environment.describe_topic(source.topic));
+  if (settings && has_captured_rows(source, *settings)) {
+    HW_ASSIGN(settings->is_bounded, environment.has_lost_only_truncated(source));
+  }
+  return settings;
+}
+
 bool lacks_history(const PersistentQuery& query, const Source& source, const TopicExtent& extent,
                    const TopicSettings& settings) {
   const std::string& cleanup_policy = settings.cleanup_policy;
@@ -120,7 +129,7 @@ SqlResult<std::string> choose_rebuild_starts(const PersistentQuery& running, con
     if (plan.shared_rows.contains(read.source->name)) continue;
     const std::string& topic = read.source->topic;
     HW_ASSIGN(const auto extent, environment.describe_extent(topic, 0));
-    HW_ASSIGN(const auto settings, environment.describe_topic(topic));
+    HW_ASSIGN(const auto settings, describe_input(*read.source, environment));
     if (!extent || !settings) continue;
     const bool was_read = std::ranges::any_of(running.plan->analysis.sources,
                                               [&](const AliasedSource& it) { return it.source->topic == topic; });
@@ -384,7 +393,7 @@ SqlResult<void> Engine::check_history(const Plan& plan, Environment& environment
     const bool was_read = ended != ended_views_.end() && ended->second.plan->reads(source.name);
     if ((!was_read && source.kind != SourceKind::table) || plan.shared_rows.contains(source.name)) continue;
     // The check of the user's rights reports a denial.
-    const auto settings = environment.describe_topic(source.topic);
+    const auto settings = describe_input(source, environment);
     if (!settings && settings.error().kind != ErrorKind::denied) return std::unexpected(settings.error());
     if (!settings || !*settings || (!was_read && !may_lose_rows(source, **settings))) continue;
     HW_ASSIGN(const auto extent, environment.describe_extent(source.topic, 0));

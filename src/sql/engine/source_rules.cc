@@ -93,7 +93,8 @@ SqlResult<void> check_source(const Source& source) {
   return {};
 }
 
-SqlResult<void> check_replacement(const Source& existing, const Source& replacement, bool follows_tables) {
+SqlResult<void> check_replacement(const Source& existing, const Source& replacement, FollowsTables follows) {
+  const bool follows_tables = follows == FollowsTables::yes;
   const auto refuse = [&](std::string_view why) {
     return invalid(fmt::format("Cannot change {}: {}.", quote_identifier(existing.name), why));
   };

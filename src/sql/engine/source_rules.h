@@ -9,8 +9,9 @@
 namespace highwater::sql {
 
 SqlResult<void> check_source(const Source& source);
+enum class FollowsTables : bool { no, yes };  // see Command
 // A replacement must be able to read the records that the topic has.
-SqlResult<void> check_replacement(const Source& existing, const Source& replacement, bool follows_tables);
+SqlResult<void> check_replacement(const Source& existing, const Source& replacement, FollowsTables follows);
 // A replaced query continues with the offsets and the state of the running one. `redefined` names the functions that
 // both call with different definitions.
 SqlResult<void> check_upgrade(const Plan& running, const Plan& replacement, const std::set<std::string>& redefined);

@@ -230,7 +230,8 @@ TableChange::Kind change_of(const Column& before, const Column& now, const Sourc
   if ((read.derived || !read.described.empty()) && changes_meaning(before.type, now.type) &&
       !is_precise_time(before.type))
     return converted;
-  if (before.type.has_form_of(now.type) || is_finer(before.type, now.type)) return none;
+  if (before.type.has_form_of(now.type)) return none;
+  if (is_finer(before.type, now.type)) return read.derived || !read.described.empty() ? converted : none;
   return is_readable_as(before.type, now.type, current.value_format.kind) ? widened : converted;
 }
 

@@ -285,6 +285,7 @@ class ChangeEventCodec final : public RowCodec, public streams::HeaderCodec {
         is_keyless_(is_keyless(source)),
         declared_ms_(source.described_ms) {
     for (const Column& column : source.columns) declared_.push_back(column.name);
+    for (const Column& column : source.described) ids_.push_back(column.id);
     for (const Column& column : columns) {
       fields_.push_back({column.name, to_schema(column.type)});
       const bool is_of_event = source.value_format.schema_id || column.type.database_type().is_computable();
@@ -352,11 +353,17 @@ class ChangeEventCodec final : public RowCodec, public streams::HeaderCodec {
   // A table learns of a change from its source before it reads an event of the new shape.
   bool is_described(const ReadColumn& read) const { return !read.column.id.empty() && !stated_types_.empty(); }
 
-  static std::optional<std::size_t> find_field(ReadColumn& read, const serde::TypedValue& written) {
+  std::optional<std::size_t> find_field(ReadColumn& read, const serde::TypedValue& written) const {
     if (read.place < written.value.size() &&
         cdc::member_of(written.value, written.schema, read.place).name == read.field)
       return read.place;
-    const std::optional<std::size_t> index = read.field.empty() ? std::nullopt : captured_member(written, read.field);
+    std::optional<std::size_t> index = read.field.empty() ? std::nullopt : captured_member(written, read.field);
+    // A similar name may be that of another column, in an event from before this one was added.
+    if (index && !read.column.id.empty()) {
+      const std::string_view name = cdc::member_of(written.value, written.schema, *index).name;
+      if (name != read.field && (name != serde::avro::scrubbed(read.field) || std::ranges::count(ids_, name) > 0))
+        index.reset();
+    }
     read.place = index.value_or(0);
     return index;
   }
@@ -544,6 +551,7 @@ class ChangeEventCodec final : public RowCodec, public streams::HeaderCodec {
   Type no_type_;                       // of a field within an event without ENVELOPE
   std::string stated_types_;           // the last header
   std::vector<std::string> declared_;  // also the columns that are not read
+  std::vector<std::string> ids_;       // of all columns of the database's table
   cdc::Placeholders placeholders_;
   const streams::HeaderSpan* headers_ = nullptr;  // of the record that is being decoded
   std::string problem_;                           // of that record

@@ -10,6 +10,7 @@
 
 #include "client/internal/read_to_end.h"
 #include "common/foundation/base/utf8.h"
+#include "serde/cdc/headers.h"
 #include "sql/formats/change_event_format.h"
 #include "sql/types/microseconds.h"
 
@@ -56,6 +57,21 @@ SqlResult<Columns> sample_captured_columns(Clients& clients, const Source& sourc
   };
   HW_TRY(visit_last_events(clients, source, extent, sample_limit, read_types));
   return columns;
+}
+
+SqlResult<bool> begins_with_truncate(Clients& clients, const Source& source, const TopicExtent& extent) {
+  TopicExtent first = extent;
+  for (std::size_t i = 0; i < first.ends.size(); ++i)
+    first.ends[i] = std::min(first.ends[i], first.starts[i] + sampled_offsets);
+  bool is_covered = false;
+  const auto check = [&](const kafka::Received& record) {
+    auto ends = cdc::parse_partition_ends(find_header(record.headers, cdc::partition_ends_header).value_or(""));
+    if (!ends) return;
+    ends->offsets.resize(extent.starts.size());
+    is_covered = is_covered || std::ranges::equal(ends->offsets, extent.starts, std::greater_equal());
+  };
+  HW_TRY(visit_last_events(clients, source, first, sample_limit, check));
+  return is_covered;
 }
 
 SqlResult<void> check_sampled_keys(Clients& clients, const Source& source, const TopicExtent& extent,

@@ -10,6 +10,8 @@ namespace highwater::sql {
 // The source's own columns if no event can be read. Blocks.
 SqlResult<Columns> sample_captured_columns(Clients& clients, const Source& source, const TopicExtent& extent,
                                            const RegistryPtr& registry);
+// Whether one of the topic's first records is a truncate event that covers all offsets before its start. Blocks.
+SqlResult<bool> begins_with_truncate(Clients& clients, const Source& source, const TopicExtent& extent);
 // See Environment::check_captured_keys().
 SqlResult<void> check_sampled_keys(Clients& clients, const Source& source, const TopicExtent& extent,
                                    const RegistryPtr& registry);

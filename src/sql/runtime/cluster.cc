@@ -264,6 +264,12 @@ SqlResult<std::optional<Columns>> ClusterEnvironment::captured_columns(const Sou
   return sample_captured_columns(clients_, source, *extent, registry_);
 }
 
+SqlResult<bool> ClusterEnvironment::has_lost_only_truncated(const Source& source) {
+  HW_ASSIGN(const std::optional<TopicExtent> extent, describe_extent(source.topic, 0));
+  if (!extent || std::ranges::all_of(extent->starts, [](std::int64_t start) { return start == 0; })) return true;
+  return begins_with_truncate(clients_, source, *extent);
+}
+
 SqlResult<void> ClusterEnvironment::check_captured_keys(const Source& source) {
   HW_ASSIGN(const std::optional<TopicExtent> extent, describe_extent(source.topic, 0));
   if (!extent || extent->starts == extent->ends) return {};

@@ -106,6 +106,7 @@ class ClusterEnvironment final : public Environment {
   std::int64_t now_ms() const override;
   bool shares_rows() const override { return true; }
   SqlResult<std::optional<Columns>> captured_columns(const Source& source) override;
+  SqlResult<bool> has_lost_only_truncated(const Source& source) override;
   SqlResult<void> check_captured_keys(const Source& source) override;
   std::int64_t event_time_delay_ms(const Source& source) override;
 

@@ -8,6 +8,7 @@
 #include "common/io/linux/wait.h"
 #include "common/protocol/api/error_code.h"
 #include "sql/engine/rebuild.h"
+#include "sql/runtime/earlier_tables.h"
 #include "sql/runtime/source_routes.h"
 #include "sql/runtime/staged_rows.h"
 
@@ -80,7 +81,7 @@ kafka::Milliseconds Replacements::step() {
   const kafka::BlockingScope blocking;
   const LogStatePtr state = commands_.state();
   std::erase_if(watches_, [&](const auto& entry) { return !state->engine.queries().contains(entry.first); });
-  kafka::Milliseconds delay = kafka::Task::until_woken;
+  kafka::Milliseconds delay = refine_earlier_tables(state->engine) ? kafka::Task::until_woken : replacement_retry;
   Properties texts;
   for (const auto& [id, query] : state->engine.queries()) {
     if (stop_.stop_requested()) break;
@@ -106,6 +107,17 @@ kafka::Milliseconds Replacements::step() {
   for (const auto& [id, watch] : watches_)
     if (!watch.refusal.empty()) refusals_[id] = watch.refusal;
   return delay;
+}
+
+bool Replacements::refine_earlier_tables(const Engine& engine) {
+  for (const auto& [name, source] : engine.catalog().sources) {
+    if (!is_earlier_table(*source) || refined_.contains(name) || stop_.stop_requested()) continue;
+    const SqlResult<void> refined = refine_earlier_table(engine.latest_source(name), settings_, commands_, *clients_);
+    if (!refined && refined.error().kind == ErrorKind::unavailable) return false;
+    if (!refined) log_.warn("Cannot read the types of {} from its events: {}", name, refined.error().text);
+    refined_.insert(name);
+  }
+  return true;
 }
 
 bool Replacements::follow_sources(const PersistentQuery& query, const LogState& state) {

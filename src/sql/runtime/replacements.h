@@ -4,6 +4,7 @@
 #pragma once
 
 #include <map>
+#include <set>
 #include <stop_token>
 #include <string>
 
@@ -31,7 +32,8 @@ class Replacements {
 
  private:
   kafka::Milliseconds step();
-  // Returns false if it must be repeated.
+  // These two return false if they must be repeated.
+  bool refine_earlier_tables(const Engine& engine);
   bool follow_sources(const PersistentQuery& query, const LogState& state);
   SqlResult<void> follow_partitions(const PersistentQuery& query);
   SqlResult<void> renew(const PersistentQuery& query, RenewalCause cause);
@@ -60,6 +62,7 @@ class Replacements {
     Instant retry_at;
   };
   std::map<std::string, Watch> watches_;  // by query id
+  std::set<std::string> refined_;         // see earlier_tables.h
 
   mutable Mutex mutex_;
   Properties progress_ HW_GUARDED_BY(mutex_);  // by query id

@@ -119,13 +119,20 @@ class SourceCreation {
     return {};
   }
 
+  // A later table gets the topic PREFIX.SCHEMA.TABLE.
+  bool may_be_table(const std::string& topic) const {
+    return topic.find('.', source_.prefix.size() + 1) != std::string::npos;
+  }
+
   // DROP SOURCE deletes these topics, and the tables would have their records.
   SqlResult<void> check_topics_are_new() const {
     const auto existing = session_.clients->admin().list_topics();
     if (!existing) return cluster_error("Cannot list the topics", existing.error());
     std::set<std::string> own(topics_.begin(), topics_.end());
     for (const std::string& topic : other_topics_of(settings_.config)) own.insert(topic);
-    const auto taken = std::ranges::find_if(*existing, [&](const std::string& topic) { return own.contains(topic); });
+    const auto taken = std::ranges::find_if(*existing, [&](const std::string& topic) {
+      return own.contains(topic) || (topic.starts_with(source_.prefix + '.') && may_be_table(topic));
+    });
     if (taken == existing->end()) return {};
     return invalid(fmt::format("Topic '{}' already exists. Delete it, or add WITH ('topic.prefix'='...').", *taken));
   }

@@ -81,6 +81,7 @@ class Names(PostgresMigrationsTest):
         states = self.states()
         self.migrate("ALTER TABLE orders ADD note text")
         self.migrate("ALTER TABLE orders ADD paid boolean DEFAULT true; UPDATE orders SET note = 'n' WHERE id = 1")
+        self.migrate('ALTER TABLE orders ADD "Note" text')
         self.migrate("ALTER TABLE orders RENAME city TO town", city="town")
         self.migrate("ALTER TABLE orders RENAME shop TO city; ALTER TABLE orders RENAME id TO number; UPDATE orders SET city = 'c' WHERE number = 2;"
                      "DELETE FROM orders WHERE number = 3", shop="city", id="number")
@@ -119,6 +120,15 @@ class Types(PostgresMigrationsTest):
         self.migrate("UPDATE orders SET price = 1 WHERE id = 2; DELETE FROM orders WHERE shop = 'b'")
 
 
+@needs_postgres
+class Partitions(PostgresMigrationsTest):
+    def test_a_default_that_was_dropped_at_once_reaches_the_earlier_rows(self):
+        self.run_script("DROP TABLE orders;" + ORDERS.replace(");\n", ") PARTITION BY RANGE (id); CREATE TABLE all_orders PARTITION OF orders DEFAULT;"))
+        self.capture(self.database.source("shop", "public.orders") | {"publish.via.partition.root": "true"}, "shop.public.orders", "CREATE SOURCE TABLE orders")
+        self.migrate("SELECT 1")
+        self.migrate("BEGIN; ALTER TABLE orders ADD n int NOT NULL DEFAULT 7; ALTER TABLE orders ALTER n DROP DEFAULT; COMMIT")
+
+
 @unittest.skipUnless(MARIADB, "needs Debian's mariadb-server")
 class OfMariaDb(MigrationsTest):
     def test_views_follow_each_kind_of_migration(self):
@@ -130,6 +140,10 @@ class OfMariaDb(MigrationsTest):
         self.migrate("ALTER TABLE orders ADD paid int DEFAULT 1 AFTER id")
         self.migrate("ALTER TABLE orders CHANGE city town varchar(30); UPDATE orders SET town = 'Bern' WHERE id = 2", city="town")
         self.migrate("ALTER TABLE orders MODIFY code int")
+        self.migrate("ALTER TABLE orders ADD seen datetime(3)")
+        self.ours.query("CREATE MATERIALIZED VIEW latest AS SELECT MAX(seen) AS seen FROM orders; CREATE MATERIALIZED VIEW again AS SELECT * FROM latest")
+        self.views["again"] = "SELECT MAX(seen) FROM orders"
+        self.migrate("ALTER TABLE orders MODIFY seen datetime(6); UPDATE orders SET seen = '2026-01-31 10:00:07.252567'")
         del self.views["births"]
         self.migrate("ALTER TABLE orders DROP born")
         self.assert_fails("SELECT * FROM births", "which the database no longer has")

@@ -199,7 +199,7 @@ class BatchWriter {
     if (!std::exchange(is_transformed_, true)) {
       event_kind_ = TruncateEvents::kind_of(record);
       if (event_kind_ != TruncateEvents::Kind::none) event_table_ = table_of_event(record);
-      compacted_.reset();
+      compacted_.reset(pipeline_);
       is_captured_ = capture_task() != nullptr;
       row_key_ = RowKey{static_cast<bool>(record.key.schema)};
       is_truncate_ = is_captured_ && event_kind_ == TruncateEvents::Kind::truncate;

@@ -56,13 +56,15 @@ void CompactedRecords::add_key(Record& truncate, const Schema& key, Pipeline& pi
     truncate.key = std::move(keyed.key);
 }
 
-// JSON ignores these characters, and Avro does not read them. In Protobuf, each pair is the field 4.
+// JSON ignores these characters, and Avro does not read them. In Protobuf, each follows the tag of the
+// highest field number, since a lower one could be a column of the key.
 std::string_view CompactedRecords::unique_key(std::string_view key) {
   constexpr std::string_view digits = " \t\n\r";
+  const std::string_view tag = has_protobuf_keys_ ? "\xF8\xFF\xFF\xFF\x0F" : " ";
   last_number_ = std::max(last_number_ + 1, wall_clock_us());
   key_ = key;
   for (auto number = static_cast<std::size_t>(last_number_); number > 0; number /= digits.size())
-    key_ += {' ', digits[number % digits.size()]};
+    key_.append(tag) += digits[number % digits.size()];
   return key_;
 }
 

@@ -1,5 +1,5 @@
-// Gives the change events that Debezium's format cannot keep in a compacted topic a form that lasts there. Spaces after
-// a key make it unique for the broker, and leave its value for a deserializer. See docs/formats/connectors.md.
+// Gives the change events that Debezium's format cannot keep in a compacted topic a form that lasts there. A suffix
+// after a key makes it unique for the broker, and leaves its value for a deserializer. See docs/formats/connectors.md.
 #pragma once
 
 #include <cstdint>
@@ -14,7 +14,10 @@ namespace highwater::connect {
 class CompactedRecords {
  public:
   // Before each event.
-  void reset() { part_ = Part::only; }
+  void reset(const Pipeline& pipeline) {
+    part_ = Part::only;
+    has_protobuf_keys_ = pipeline.has_protobuf_keys();
+  }
 
   // Gives a transformed truncate event a key of zeros, as the transforms change the table's keys. It keeps its null key
   // if that fails, or if the table has none.
@@ -35,6 +38,7 @@ class CompactedRecords {
   std::string_view unique_key(std::string_view key);
 
   Part part_ = Part::only;
+  bool has_protobuf_keys_ = false;
   std::int32_t partitions_ = 0;
   std::int64_t last_number_ = 0;  // in a key
   std::string key_;

@@ -33,6 +33,7 @@ class Pipeline {
   bool may_block() const {
     return config_->key_converter.type->uses_registry || config_->value_converter.type->uses_registry;
   }
+  bool has_protobuf_keys() const { return config_->key_converter.type->name.ends_with(".ProtobufConverter"); }
   // Whether keys, values and headers of the type BYTES are written unchanged.
   bool passes_bytes() const {
     return steps_.empty() && passes_bytes_through(config_->key_converter) &&

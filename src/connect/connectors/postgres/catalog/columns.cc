@@ -57,7 +57,9 @@ SELECT c.oid, hashtext(string_agg(attnum || ':' || a.xmin, ',' ORDER BY attnum))
           SELECT unnest(ARRAY[t.oid, typelem, typbasetype]) FROM pg_attribute x JOIN pg_type t ON t.oid = x.atttypid WHERE x.attrelid = c.oid))),
        (SELECT string_agg(k.attnum || '=' || k.xmin || ':' || k.atttypid, ',' ORDER BY k.attnum) FROM pg_attribute k WHERE k.attrelid = c.oid AND EXISTS (
           SELECT FROM pg_index WHERE indrelid = c.oid AND (indisprimary OR indisreplident) AND k.attnum = ANY ((indkey::int2[])[0:indnkeyatts - 1]))),
-       coalesce(max(attnum) FILTER (WHERE atthasmissing OR (relkind = 'p' AND atthasdef)), 0),
+       coalesce(max(attnum) FILTER (WHERE atthasmissing OR (relkind = 'p' AND (atthasdef OR EXISTS (
+          SELECT FROM pg_partition_tree(c.oid) part JOIN pg_attribute p ON p.attrelid = part.relid
+          WHERE p.attname = a.attname AND p.atthasmissing)))), 0),
        (SELECT string_agg(indexrelid || ':' || i.xmin, ',' ORDER BY indexrelid) FROM pg_index i WHERE indrelid = c.oid AND indisunique)
 FROM pg_class c JOIN pg_attribute a ON attrelid = c.oid AND attnum > 0 WHERE c.oid = ANY ('{{{}}}') GROUP BY c.oid, relfilenode)";
 

@@ -2,7 +2,6 @@
 // the value, so they are read again. They wait a little, so that one read serves many updates. No I/O.
 #pragma once
 
-#include <chrono>
 #include <map>
 #include <set>
 #include <string>

@@ -498,12 +498,13 @@ TaskResult<> TableWatch::check_operations(Check& check, std::span<const Captured
   return {};
 }
 
-// A table is not added if PostgreSQL would then refuse its updates.
+// A table is not added if PostgreSQL would then refuse its updates, or those of a later partition, which does not
+// inherit the full identity.
 TaskResult<> TableWatch::check_unpublished(Check& check, CapturedTable& table) {
   const std::string name = full_name(table.relation);
   const std::uint32_t id = table.relation.id;
   if (options_.publication_mode == "filtered" && table.is_logged && check.streamed && table.stays_writable() &&
-      (!table.is_partitioned || options_.publishes_via_root)) {
+      (!table.is_partitioned || (options_.publishes_via_root && !table.has_full_identity))) {
     const TaskResult<> published = publish_table(check.connection, table.relation, options_);
     if (!published && may_pass(published.error())) return retriable(published.error().text);
     table.is_published = table.is_member = published.has_value();
