@@ -33,7 +33,7 @@ highwater_module(connect/runtime/cluster COLD
     connect/runtime/tasks serde/cdc
   DEFINITIONS HIGHWATER_VERSION="${PROJECT_VERSION}")
 highwater_module(connect/connectors/capture
-  DEPS client/library common/foundation/crypto common/foundation/json common/foundation/regex common/http connect/api serde/cdc serde/plain
+  DEPS client/internal client/library common/foundation/crypto common/foundation/json common/foundation/regex common/http connect/api serde/cdc serde/plain
   TEST_DEPS connect/connectors/table_copy
   COLD_FILES options signal_topic signals stated_ids stored_filters validation)
 highwater_module(connect/connectors/origins DEPS common/foundation/crypto common/http connect/api serde/cdc)

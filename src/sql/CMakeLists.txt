@@ -36,7 +36,7 @@ highwater_module(sql/runtime
 highwater_module(sql/server COLD
   DEPS toolkit/usage/admin toolkit/usage/map
     common/foundation/crypto common/foundation/json common/foundation/metrics common/http common/http/server common/io/linux common/protocol/api
-    serde/cdc serde/datetime service/host service/registry_access sql/engine sql/formats sql/functions sql/plan sql/pull sql/runtime sql/syntax sql/types
+    serde/cdc serde/datetime service/host service/registry_access sql/catalog sql/engine sql/formats sql/functions sql/plan sql/pull sql/runtime sql/syntax sql/types
     common/io sql/execution sql/pgwire sql/pgwire/catalog sql/shell streams/cuts streams/operators streams/runtime streams/state
   DEFINITIONS HIGHWATER_VERSION="${PROJECT_VERSION}"
   HOT_FILES inserts object_splitter print result_writer streamed_results

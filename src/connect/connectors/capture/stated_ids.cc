@@ -2,7 +2,7 @@
 
 #include <highwater/admin.h>
 
-#include "client/library/read_to_end.h"
+#include "client/internal/read_to_end.h"
 #include "common/foundation/base/try.h"
 #include "connect/api/kafka_source.h"
 #include "serde/cdc/table_definition.h"
