@@ -80,7 +80,7 @@ bool is_same_column(const Column& first, const Column& second) {
 
 const Column* find_successor(const Column& column, const Columns& columns) {
   auto found = std::ranges::find_if(columns, [&](const Column& it) { return is_same_column(it, column); });
-  if (found == columns.end()) found = std::ranges::find(columns, column.name, &Column::name);
+  if (found == columns.end() && column.id.empty()) found = std::ranges::find(columns, column.name, &Column::name);
   return found == columns.end() ? nullptr : &*found;
 }
 

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <array>
+#include <ranges>
 
 #include "common/foundation/base/utf8.h"
 
@@ -114,7 +115,11 @@ void append_message(std::string& out, char type) { const MessageWriter empty(out
 void append_report(std::string& out, Severity severity, const PgError& error, std::size_t position) {
   const std::string_view name = severity_names.at(static_cast<std::size_t>(severity));
   MessageWriter report(out, severity >= Severity::error ? 'E' : 'N');
-  report.bytes("S").text(name).bytes("V").text(name).bytes("C").text(error.code).bytes("M").text(printable(error.text));
+  // An error may list statements to run, each on its own line.
+  std::string text;
+  for (const auto line : std::views::split(error.text, '\n')) text += printable(std::string_view(line)) + '\n';
+  if (!text.empty()) text.pop_back();
+  report.bytes("S").text(name).bytes("V").text(name).bytes("C").text(error.code).bytes("M").text(text);
   if (position > 0) report.bytes("P").text(std::to_string(position));
   if (!error.routine.empty()) report.bytes("R").text(error.routine);
   report.text("");

@@ -115,7 +115,10 @@ class Types(PostgresMigrationsTest):
         self.migrate("ALTER TABLE orders ALTER price TYPE numeric(12, 3); UPDATE orders SET price = 1234567.125 WHERE id = 1")
         self.migrate("ALTER TABLE orders ALTER id TYPE bigint; INSERT INTO orders (id, shop) VALUES (3000000000, 'a')")
         self.migrate("ALTER TABLE orders ALTER code TYPE int USING code::int")
-        self.migrate("ALTER TABLE orders ADD next text; UPDATE orders SET next = 'x' || code; ALTER TABLE orders DROP code; ALTER TABLE orders RENAME next TO code")
+        self.run_script("ALTER TABLE orders ADD next int; UPDATE orders SET next = 2 * code; ALTER TABLE orders DROP code; ALTER TABLE orders RENAME next TO code")
+        self.assert_fails("SELECT * FROM codes", "which the database no longer has")
+        self.ours.query("CREATE OR REPLACE MATERIALIZED VIEW codes AS SELECT id, code FROM orders")
+        self.migrate("SELECT 1")
         self.migrate("ALTER TABLE orders DROP CONSTRAINT orders_pkey, ADD PRIMARY KEY (shop, id); INSERT INTO orders (id, shop) VALUES (1, 'z')")
         self.migrate("UPDATE orders SET price = 1 WHERE id = 2; DELETE FROM orders WHERE shop = 'b'")
 
