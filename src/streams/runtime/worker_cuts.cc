@@ -128,6 +128,8 @@ bool Worker::keep_joined(std::int32_t subtopology, StageCut& stage) {
     }
   }
   stage = {.epoch = epoch, .shape = report.shape, .changed_at = monotonic_ms()};
+  // A former owner may have written the output of the open order without reporting it.
+  stage.lists_outputs = true;
   const auto is_source = [](const auto& input) { return input.second.empty(); };
   if (std::ranges::any_of(stage.shape.inputs, is_source)) refresh_ends();
   if (!ok()) return false;

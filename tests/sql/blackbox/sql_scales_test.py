@@ -80,7 +80,7 @@ class Scales(AnswersTest):
                     self.await_outcome(read, lambda rows, _warnings, _error, expected=expected: expected == sorted(
                         "|".join(["1", *(it or "" for it in row), "1"]) for row in rows))
         database.run("INSERT INTO t VALUES (7, 0.333333333333333333333333)")
-        self.await_failure("SELECT fee FROM t", "more than 20 places")
+        self.await_failure("SELECT fee FROM t ORDER BY fee", "more than 20 places")
 
 
 if __name__ == "__main__":
