@@ -294,10 +294,11 @@ class OtherSources(StalenessTest):
         topic = eventually("the topic", lambda: next((it for it in self.topics() if it.startswith("my.") and it.endswith(".t")), None))
         self.assertNotIn("will not warn", self.declare("t", "v INT", topic, "SOURCE"))
         self.await_answer("SELECT v FROM t", ["1"])
+        database.stop()
+        self.await_warning_of("SELECT v FROM t", "cannot reach its database")
+        database.start()
         database.sql("RENAME TABLE t TO u")
         self.await_failure("SELECT v FROM t", "T is gone")
-        database.stop()
-        self.await_failure("SELECT v FROM t", "cannot reach its database")
 
     @unittest.skipUnless(MARIADB, "needs Debian's mariadb-server")
     def test_a_cascade_that_the_log_does_not_show_fails_reads(self):
@@ -325,14 +326,15 @@ class OtherSources(StalenessTest):
         self.await_answer("SELECT * FROM part", ["1", "1"])
 
     @needs_postgres
-    def test_rows_without_a_primary_key_fail_reads(self):
+    def test_a_key_that_the_database_lacks_is_refused(self):
         database = self.enterContext(Postgres())
         database.run("CREATE TABLE t (id int, v int); INSERT INTO t VALUES (1, 1), (2, 2)")
         self.start()
         self.capture(database, "loose", "public.t", JSON | {"highwater.copy": "false"})
-        self.declare("t", "v INT", "loose.public.t")
-        self.ksql("CREATE MATERIALIZED VIEW loose AS SELECT COUNT(*) AS n FROM t;")
-        self.await_failure("SELECT n FROM loose", "cannot read a record of T")
+        eventually("the topic", lambda: "loose.public.t" in self.topics())
+        self.assertIn("ID is not in the key", self.refusal(DECLARE.format("", "t", "v INT", "loose.public.t")))
+        self.ksql("CREATE TABLE t WITH (kafka_topic='loose.public.t', format='JSON', envelope='DEBEZIUM');")
+        self.await_answer("SELECT COUNT(*) FROM t", ["2"])
 
     def test_create_says_that_no_connector_reports(self):
         self.start()
