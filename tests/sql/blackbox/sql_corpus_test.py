@@ -6,6 +6,7 @@ import unittest
 from pathlib import Path
 
 from tests.harness.connect.connect_api import cluster_settings
+from tests.harness.databases.postgres import PASSWORD, PROGRAMS, USER, Postgres
 from tests.harness.paths import BINARY, FIXTURES
 from tests.harness.services import Platform
 from tests.harness.waiting import PATIENCE
@@ -14,6 +15,7 @@ CORPUS = (FIXTURES / "sql/corpus/server.sql").read_text(encoding="utf-8")
 BROKER = {"group.initial.rebalance.delay.ms": 0, "offsets.topic.num.partitions": 1, "transaction.state.log.num.partitions": 1}
 
 
+@unittest.skipUnless(PROGRAMS, "PostgreSQL is not installed")
 class SqlCorpus(unittest.TestCase):
     def test_each_statement_prints_what_the_corpus_expects(self):
         platform = self.enterContext(Platform(BINARY, BROKER))
@@ -23,7 +25,9 @@ class SqlCorpus(unittest.TestCase):
         server = platform.start("sql-server", {"ksql.schema.registry.url": registry.url, "ksql.connect.url": worker.url,
                                                "ksql.streams.state.dir": f"{platform.folder}/state", "ksql.streams.commit.interval.ms": 50})
         Path(platform.folder, "script.sql").write_text("SHOW TYPES;")
-        for group in CORPUS.split("\n\n"):
+        database = self.enterContext(Postgres())
+        database.run("CREATE TABLE orders (id int PRIMARY KEY)")
+        for group in CORPUS.replace("//localhost/shop", f"//{USER}:{PASSWORD}@127.0.0.1:{database.port}/postgres").split("\n\n"):
             with self.subTest(group.splitlines()[0]):
                 done = subprocess.run([BINARY, "sql", "--url", server.url, "-e", group], cwd=platform.folder, capture_output=True, text=True,
                                       timeout=PATIENCE)
