@@ -5,6 +5,7 @@ tests/sql/interop/committed_states.py and large_transaction.py run the trials of
 import contextlib
 import itertools
 import json
+import time
 import unittest
 
 from tests.harness.databases.postgres import PROGRAMS
@@ -74,10 +75,11 @@ class Cuts(unittest.TestCase):
         broker, batches = self.enterContext(Connection(self.deployment.cluster.brokers()[0].port)), itertools.count()
         sessions = [postgres_session(self.stack, port) for port in self.deployment.ports]
         counts = [[0], [0]]
+        began = int(time.time() * 1000)  # the brokers would delete older records from the topic of the stream
 
         def write():
             number = next(batches)
-            batch = batch_of([Record(f"page{number % 6}".encode(), json.dumps({"visitor": visitor}).encode(), number + 1) for visitor in range(10)])
+            batch = batch_of([Record(f"page{number % 6}".encode(), json.dumps({"visitor": visitor}).encode(), began + number) for visitor in range(10)])
             until(PATIENCE, "a write", lambda: broker.produce_batch("clicks", number % 2, batch)[0] == 0)
 
         def read():
