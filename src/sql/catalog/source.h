@@ -57,7 +57,7 @@ using Columns = std::vector<Column>;
 
 // Whether these are one column of a captured table, whatever its names.
 bool is_same_column(const Column& first, const Column& second);
-// The same column among `columns`, or else one that has taken its name, as a converted copy does. May be null.
+// Returns the same column among `columns`, or null. A column without an id is also found by its name.
 const Column* find_successor(const Column& column, const Columns& columns);
 
 Columns with_role(const Columns& columns, ColumnRole role);

@@ -151,7 +151,7 @@ class CaptureWatch {
   std::set<std::string> unstated_ HW_GUARDED_BY(mutex_);
   std::set<std::string> unfollowed_ HW_GUARDED_BY(mutex_);  // their tables may lack a definition
   std::map<std::string, Error> follow_failures_ HW_GUARDED_BY(mutex_);
-  std::map<std::string, Instant> asked_ HW_GUARDED_BY(mutex_);  // until then, their status topics are read
+  std::map<std::string, Instant> asked_ HW_GUARDED_BY(mutex_);  // by topic: when a statement first asked
   std::vector<std::function<void()>> on_definitions_ HW_GUARDED_BY(mutex_);
   std::condition_variable changed_;  // those two, or a statement
   bool is_loaded_ HW_GUARDED_BY(mutex_) = false;
