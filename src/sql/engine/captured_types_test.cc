@@ -96,6 +96,25 @@ TEST_CASE("other versions of the collation libraries rebuild only the views that
   CHECK(lacking().empty());
 }
 
+TEST_CASE("a table stops for a converted column, also if its database drops another one") {
+  CapturedFixture fixture;
+  fixture.apply(fixture
+                    .prepare("CREATE SOURCE TABLE t (id STRING PRIMARY KEY, attrs STRING, seats INT, mood STRING) WITH "
+                             "(kafka_topic='t', format='JSON', envelope='DEBEZIUM');")
+                    .to_json());
+  const auto changed = std::make_shared<Source>(*fixture.engine.catalog().find_source("T"));
+  const auto describe = [&] {
+    changed->described = changed->columns;
+    fixture.apply(Command{.source = changed}.to_json());
+    return fixture.engine.query_of("T")->is_frozen;
+  };
+  CHECK(!describe());
+  changed->columns.pop_back();
+  CHECK(!describe());
+  changed->columns.back().type = TypeKind::boolean;
+  CHECK(describe());
+}
+
 TEST_CASE("a new label renews the readers of an enum, and rebuilds only those that order it") {
   CapturedFixture fixture;
   fixture.apply(fixture.declare().to_json());

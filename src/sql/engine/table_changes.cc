@@ -1,5 +1,6 @@
 // The part of the engine that applies a new definition of a captured table, and finds the queries that it outdates.
 #include <algorithm>
+#include <set>
 
 #include "sql/engine/captured_types.h"
 #include "sql/engine/engine.h"
@@ -18,6 +19,14 @@ SourcePtr with_columns_of(const Source& table, const Source& changed) {
   result->described = changed.described;
   result->described_ms = changed.described_ms;
   result->timestamp_column = changed.timestamp_column;
+  return result;
+}
+
+// A table's own query gives the other columns their right values after the database has dropped one.
+SourcePtr with_dropped_columns(const Source& read, const Source& current) {
+  const auto result = std::make_shared<Source>(current);
+  for (const Column& column : read.columns)
+    if (column.role != ColumnRole::key && current.find(column.name) == nullptr) result->columns.push_back(column);
   return result;
 }
 
@@ -53,17 +62,24 @@ SqlResult<Applied> Engine::change_table(const Source& changed) {
 }
 
 bool Engine::has_captured_input(const Source& source) const {
-  const PersistentQuery* writer = source.is_view ? query_of(source.name) : nullptr;
-  return source.has_envelope ||
-         (writer != nullptr && std::ranges::any_of(writer->latest().plan->analysis.sources,
-                                                   [this](const auto& it) { return has_captured_input(*it.source); }));
+  std::set<std::string_view> visited;
+  for (std::vector<const Source*> pending{&source}; !pending.empty();) {
+    const Source& next = *pending.back();
+    pending.pop_back();
+    if (next.has_envelope) return true;
+    const PersistentQuery* writer = next.is_view && visited.insert(next.name).second ? query_of(next.name) : nullptr;
+    if (writer == nullptr) continue;
+    for (const AliasedSource& read : writer->latest().plan->analysis.sources) pending.push_back(read.source.get());
+  }
+  return false;
 }
 
 TableChange Engine::find_change(const PersistentQuery& query) const {
   TableChange worst;
   for (const auto& [alias, read] : query.plan->analysis.sources) {
-    const SourcePtr current = read->has_envelope || read->is_view ? present_form_of(*read) : nullptr;
+    SourcePtr current = read->has_envelope || read->is_view ? present_form_of(*read) : nullptr;
     if (!current || current == read) continue;
+    if (query.kind == PersistentQuery::Kind::source_table) current = with_dropped_columns(*read, *current);
     if (std::string column = find_other_form(*query.plan, *current);
         !column.empty() && worst.kind < TableChange::Kind::converted)
       worst = {TableChange::Kind::converted, read->name, std::move(column)};
@@ -72,9 +88,7 @@ TableChange Engine::find_change(const PersistentQuery& query) const {
         change.kind > worst.kind && has_captured_input(*current))
       worst = std::move(change);
   }
-  if (query.kind != PersistentQuery::Kind::source_table || worst.kind != TableChange::Kind::lost) return worst;
-  // Its other columns stay right.
-  return {};
+  return worst;
 }
 
 bool Engine::awaits_table(const PersistentQuery& query) const {
