@@ -11,6 +11,7 @@
 #include "common/io/linux/wait.h"
 #include "serde/cdc/capture_status.h"
 #include "serde/datetime/calendar.h"
+#include "sql/catalog/database_source.h"
 #include "sql/engine/compatibility.h"
 #include "sql/engine/rebuild.h"
 #include "sql/engine/shared_tables.h"
@@ -112,7 +113,8 @@ std::string fault_remedy(const Fault& fault, const Source* input, const Source& 
 }
 
 // Follows the connector's name.
-std::string gap_predicate(const ConnectorGap& listed, const std::string& table) {
+// `source` is null for a table that was declared by hand.
+std::string gap_predicate(const ConnectorGap& listed, const std::string& table, const DatabaseSource* source) {
   const cdc::Gap& gap = listed.gap;
   const std::string since = datetime::format_iso_timestamp(gap.since_ms).substr(0, 19) + "Z";
   if (gap.cause == cdc::unsent_rows_cause)
@@ -121,10 +123,13 @@ std::string gap_predicate(const ConnectorGap& listed, const std::string& table) 
       "highwater.copy=true, then stop the connector, reset its offsets and resume it";
   if (gap.cause == cdc::skipped_operations_cause)
     return fmt::format("has left out changes because of skipped.operations. Replace that setting by {}.", new_snapshot);
+  const std::string fact = fmt::format("has listed a gap in {}{} since {}.", table,
+                                       gap.column.empty() ? "" : ", column " + gap.column + ",", since);
+  if (source != nullptr) return fact + " SHOW SOURCES has the cause and the remedy.";
   return fmt::format(
-      "has listed a gap in {}{} since {}. Its status has the cause. Unless that names another remedy, set {}. To "
-      "accept the gap instead, add the table to its highwater.incomplete.tables.",
-      table, gap.column.empty() ? "" : ", column " + gap.column + ",", since, new_snapshot);
+      "{} Its status has the cause. Unless that names another remedy, set {}. To accept the gap instead, add the table "
+      "to its highwater.incomplete.tables.",
+      fact, new_snapshot);
 }
 
 }  // namespace
@@ -259,7 +264,8 @@ void AnswerCheck::add_gaps(const Source& table, const PersistentQuery* reader, c
     ConnectorGap shown = listed;
     if (!is_named) shown.gap.column.clear();
     std::string text = fmt::format("{} {}", is_named ? "Connector " + listed.connector : "An upstream connector",
-                                   gap_predicate(shown, is_named ? quote_identifier(table.name) : "a table"));
+                                   gap_predicate(shown, is_named ? quote_identifier(table.name) : "a table",
+                                                 source_of_table(session_.engine().catalog(), table.name)));
     if (listed.gap.cause != cdc::unsent_rows_cause) {
       found.push_back({Finding::Kind::wrong, std::move(text)});
       continue;

@@ -7,8 +7,15 @@
 
 #include "common/io/linux/wait.h"
 #include "sql/runtime/query_properties.h"
+#include "sql/server/source_tables.h"
 
 namespace highwater::sql {
+namespace {
+
+constexpr kafka::Milliseconds catalog_check{10};
+constexpr kafka::Milliseconds new_table_wait{10'000};
+
+}  // namespace
 
 std::string migration_failure(const Session& session, const PersistentQuery& query) {
   const TableChange& change = query.change;
@@ -45,8 +52,39 @@ std::string find_changed_column(const Source& table, const std::optional<std::se
   return {};
 }
 
+void await_new_tables(Session& session, const Query& query) {
+  Backend& backend = session.backend;
+  if (session.engine().catalog().databases.empty()) return;
+  const Instant deadline = io::deadline_after(new_table_wait);
+  for (const Relation& from : named_sources(query)) {
+    const LogStatePtr before = session.state;
+    const Catalog& catalog = before->engine.catalog();
+    const DatabaseSource* source = catalog.has_relation(from.name) ? nullptr : source_of_table(catalog, from.name);
+    if (source == nullptr) continue;
+    // One request covers all tables of a connector.
+    for (const SourcePtr& table : tables_of(*source, catalog)) {
+      if (!backend.captures.as_of(table->topic) || !require(*session.user, api::AclOperation::read, table->topic))
+        continue;
+      static_cast<void>(backend.captures.await_present({table->topic}, deadline));
+      break;
+    }
+    const auto is_due = [&] {
+      const auto adds = [](const SourceStep& step) { return step.statement.starts_with("CREATE"); };
+      const auto present = session.engine().catalog().databases.find(source->name);
+      return !session.engine().catalog().has_relation(from.name) &&
+             present != session.engine().catalog().databases.end() &&
+             std::ranges::any_of(plan_source_tables(*present->second, session.engine(), backend.captures.definitions()),
+                                 adds);
+    };
+    const kafka::BlockingScope blocking;
+    for (session.state = backend.commands.state(); is_due() && !io::has_passed(deadline);
+         session.state = backend.commands.state())
+      io::wait_until(io::deadline_after(catalog_check));
+  }
+}
+
 void await_present_columns(Session& session, const Query& query) {
-  constexpr kafka::Milliseconds rebuild_check{10};
+  await_new_tables(session, query);
   if (property_or(session.overrides, recency_property, "") != "true" || session.read_point->held() ||
       session.read_stage == ReadStage::fetch)
     return;
@@ -69,7 +107,7 @@ void await_present_columns(Session& session, const Query& query) {
   const kafka::BlockingScope blocking;
   for (session.state = backend.commands.state(); std::ranges::any_of(names, is_pending) && !io::has_passed(deadline);
        session.state = backend.commands.state())
-    io::wait_until(io::deadline_after(rebuild_check));
+    io::wait_until(io::deadline_after(catalog_check));
 }
 
 }  // namespace highwater::sql

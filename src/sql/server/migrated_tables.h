@@ -17,6 +17,10 @@ std::string migration_failure(const Session& session, const PersistentQuery& que
 std::string find_changed_column(const Source& table, const std::optional<std::set<std::string>>& names,
                                 const Engine& engine);
 
+// If the query names a table that a source lacks, asks the source's database, and waits until the session's state has
+// the tables that are new there. Planning reports a name that stays unknown.
+void await_new_tables(Session& session, const Query& query);
+
 // For real_time_recency, before a pull query is planned: waits until the captured tables that it names have their
 // databases' present columns, and updates the session's state. A failure is left to the read, which reports it.
 void await_present_columns(Session& session, const Query& query);

@@ -8,6 +8,7 @@
 #include "sql/server/database_sources.h"
 #include "sql/server/errors.h"
 #include "sql/server/inserts.h"
+#include "sql/server/migrated_tables.h"
 #include "sql/server/row_changes.h"
 
 namespace highwater::sql {
@@ -153,6 +154,7 @@ class Results {
 }  // namespace
 
 SqlResult<Json> run_statement(Session& session, const Statement& statement) {
+  if (statement.query) await_new_tables(session, *statement.query);
   SqlResult<Json> result = handler_of(statement.kind)(session, statement);
   audit(session, statement, result ? nullptr : &result.error());
   return result;

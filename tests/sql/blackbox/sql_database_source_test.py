@@ -99,6 +99,14 @@ class OfPostgres(SourceTest):
             f"SHOP.{it}" for it in ("ORDERS", "EVENTS", "LATER", "BLANK", "MORE")})
         for table in "later", "blank", "more":
             self.assert_equal(f"SELECT * FROM shop.{table}", f"SELECT * FROM {table}")
+        self.database.run("CREATE TABLE first (id int PRIMARY KEY); INSERT INTO first VALUES (1)")
+        self.assert_equal("SELECT * FROM shop.first", "SELECT * FROM first")
+        self.database.run("CREATE TABLE second (id int PRIMARY KEY)")
+        self.ours.query("CREATE VIEW seconds AS SELECT * FROM shop.second")
+        self.assertIn("does not exist", self.error_of("SELECT * FROM shop.third"))
+        self.ours.query("DROP VIEW seconds")
+        self.database.run("DROP TABLE first, second")
+        eventually("the dropped tables", lambda: not self.tables() & {"SHOP.FIRST", "SHOP.SECOND"})
         shown = self.ksql("SHOW SOURCES; DESCRIBE shop.orders EXTENDED; SHOW QUERIES EXTENDED;")
         self.assertEqual([(it["name"], it["tables"], it["problems"]) for it in shown[0]["sources"]], [("SHOP", 6, [])])
         stored = self.platform.committed(f"_confluent-ksql-{self.id()[-30:]}_command_topic")
@@ -106,7 +114,7 @@ class OfPostgres(SourceTest):
 
         self.assertIn("First drop SPENT, or add CASCADE", self.error_of("DROP SOURCE shop"))
         message = self.ksql("DROP SOURCE shop CASCADE;")[0]["commandStatus"]["message"]
-        for removed in "the replication slot highwater_shop_", "the publication", "1 dependent view (SPENT)", "6 tables", "the connector shop", "7 topics":
+        for removed in "the replication slot highwater_shop_", "the publication", "1 dependent view (SPENT)", "6 tables", "the connector shop", "9 topics":
             self.assertIn(f"Removed {removed}", message)
         self.assert_nothing_is_left("shop")
         self.assertEqual(self.database.run(LEFT_IN_POSTGRES), "")
