@@ -1,7 +1,7 @@
 """An application's migrations are applied one by one while generated writes go on. After each, every table of a source and a few views
 of each must equal the database's, with no manual step. A view may only fail if the migration has removed a column that it uses.
 
-FOLDER has a file NAME.sql or NAME/up.sql for each migration, in the order of their names."""
+FOLDER has a file NAME.sql or NAME/up.sql for each migration, in the order of their names. Without it, the package index is migrated."""
 
 import argparse
 import contextlib
@@ -19,6 +19,7 @@ from tests.harness.databases import postgres
 from tests.harness.databases.mysql import DATABASE, MySql, SqlError
 from tests.harness.paths import BINARY
 from tests.harness.services import Platform
+from tests.sql.interop import package_migrations
 from tests.sql.support.converters import avro_converters
 from tests.sql.support.postgres_client import Client
 from tests.sql.support.server import BROKER, eventually
@@ -100,7 +101,7 @@ class Writer(threading.Thread):
         count = int(self.database.run(f'SELECT COUNT(*) FROM "{table}"')[0][0])
         row = f'"{columns[0].name}" = (SELECT k FROM (SELECT "{columns[0].name}" AS k FROM "{table}" LIMIT 1 OFFSET {self.random.randrange(count + 1)}) one)'
         column = self.random.choice(columns)
-        if self.random.randrange(MAX_ROWS) >= count:
+        if self.random.randrange(MAX_ROWS) >= count or (count > 2 * MAX_ROWS and self.random.randrange(4) == 0):
             names = ", ".join(f'"{it.name}"' for it in columns)
             self.database.run(f'INSERT INTO "{table}" ({names}) VALUES ({", ".join(map(self.value, columns))})')
         elif self.random.randrange(3):
@@ -244,9 +245,8 @@ class Trial:
             self.views.append(view := View(f"view_{self.made}", table, names, query))
             self.ours.query(f"CREATE MATERIALIZED VIEW {view.name} AS {view.text(self.name_of(table))}")
 
-    def run(self, files):
-        for number, (name, path) in enumerate(files):
-            script = path.read_text("utf-8")
+    def run(self, scripts):
+        for number, (name, script) in enumerate(scripts):
             self.apply(script)
             self.follow_renames(script)
             if number < self.options.skip:
@@ -263,9 +263,14 @@ class Trial:
             self.writer.await_writes(40)
 
 
+def read_scripts(folder):
+    paths = [*folder.glob("*/up.sql"), *(it for it in folder.glob("*.sql") if not it.name.endswith(".down.sql"))]
+    return sorted((it.relative_to(folder).parts[0], it.read_text("utf-8")) for it in paths)
+
+
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("folder", type=pathlib.Path)
+    parser.add_argument("folder", type=pathlib.Path, nargs="?")
     parser.add_argument("--binary", default=BINARY)
     parser.add_argument("--database", choices=("postgresql", "mariadb"), default="postgresql")
     parser.add_argument("--postgres-programs", default=postgres.PROGRAMS, help="the folder with initdb and postgres")
@@ -278,14 +283,13 @@ def main() -> int:
     options = parser.parse_args()
     postgres.PROGRAMS = options.postgres_programs
     signal.signal(signal.SIGTERM, signal.default_int_handler)  # so that the servers are stopped
-    paths = [*options.folder.glob("*/up.sql"), *(it for it in options.folder.glob("*.sql") if not it.name.endswith(".down.sql"))]
-    files = sorted((it.relative_to(options.folder).parts[0], it) for it in paths)[:options.count]
-    if len(files) <= options.skip:
-        parser.error(f"{options.folder} has no migrations to check")
+    scripts = (read_scripts(options.folder) if options.folder else package_migrations.scripts(options.database == "postgresql"))[:options.count]
+    if len(scripts) <= options.skip:
+        parser.error("there are no migrations to check")
     with contextlib.ExitStack() as stack:
         trial = Trial(stack, options)
-        trial.run(files)
-    print(f"{'FAIL' if trial.faults else 'PASS'}: {len(files) - options.skip} migrations, {trial.made} views and {trial.writer.done} writes; {len(trial.faults)} faults")
+        trial.run(scripts)
+    print(f"{'FAIL' if trial.faults else 'PASS'}: {len(scripts) - options.skip} migrations, {trial.made} views and {trial.writer.done} writes; {len(trial.faults)} faults")
     return int(bool(trial.faults))
 
 
