@@ -23,6 +23,7 @@ JOIN = {"joined": "SELECT p.id, p.name, p.version, p.bytes, m.name AS maintainer
 SUMS = "SELECT section, COUNT(*) AS n, SUM(bytes + {}) AS bytes FROM {} GROUP BY section"
 COPIES = {"small": 10_000, "busy": 1000}  # of the first packages
 SETTLING_SECONDS = 3
+CHECKPOINT_SECONDS = 12  # by then, each view has written its state to its disk
 COMPACTION_SECONDS = 60  # the lag of the topic of rows, and two passes of the cleaner
 
 
@@ -110,6 +111,8 @@ class Lab:
             self.database.run(f"UPDATE small SET bytes = bytes + 1 WHERE id = {random.randint(1, min(self.rows, COPIES['small']))}")
             next(count)
 
+        checkpoints = self.own_seconds(lambda: time.sleep(CHECKPOINT_SECONDS))
+        print(f"| the first checkpoints of {total} views | {checkpoints:.2f} s | | |")
         idle = self.own_seconds(lambda: time.sleep(seconds))
         with running([update], 1 / rate):
             time.sleep(SETTLING_SECONDS)

@@ -19,13 +19,17 @@ constexpr std::size_t combined_entry_overhead = 128;
 // The changes keep the order of their first parts, so no row is retracted before it was added.
 class ChangeCombiner {
  public:
-  ChangeCombiner(streams::ProcessorContext& context, const StepInput& input)
-      : context_(TaskContext::of(context)), input_(input), is_enabled_(combines_per_commit(context_.task())) {
+  ChangeCombiner(streams::ProcessorContext& context, const StepInput& input, Additions additions)
+      : context_(TaskContext::of(context)),
+        input_(input),
+        additions_(additions),
+        is_enabled_(combines_per_commit(context_.task())) {
     context_.on_flush([this] { flush(); });
   }
 
   void process(const RowChange& change) {
-    if (!is_enabled_) return forward(context_, change);
+    if (!is_enabled_ || (additions_ == Additions::pass && change.old_row == nullptr && changes_.empty()))
+      return forward(context_, change);
     const Slice before = append(change.key, change.old_row);
     const auto found = change.old_row != nullptr ? by_new_row_.find(hash_of(before)) : by_new_row_.end();
     std::size_t index = changes_.size();
@@ -91,6 +95,7 @@ class ChangeCombiner {
 
   TaskContext& context_;
   StepInput input_;
+  Additions additions_;
   bool is_enabled_;
   std::string bytes_;
   std::vector<Change> changes_;
@@ -118,22 +123,16 @@ class ResultBuffer {
     streams::append_int64(name_, change.window.end);
     append_row(name_, change.key);
     if (!combines_per_commit(task_) && !task_.holds_results()) keep_version(change.timestamp);
+    encode(change);
+    // The store's cache combines the versions of a large cut.
+    if (rows_.empty() && is_holding() && has_stored()) return store(name_, value_);
     const auto [entry, is_new] = rows_.try_emplace(name_);
-    std::string& value = entry->second;
     if (is_new) {
       order_.push_back(&*entry);
       bytes_ += name_.size() + combined_entry_overhead;
     }
-    bytes_ -= value.size();
-    value.clear();
-    append_number(value, change.timestamp);
-    append_row(value, change.new_row);
-    for (const streams::Header& header : change.headers) {
-      append_text(value, header.key);
-      append_number(value, header.value ? 1 : 0);
-      append_text(value, header.value.value_or(""));
-    }
-    bytes_ += value.size();
+    bytes_ += value_.size() - entry->second.size();
+    entry->second = value_;
     if (bytes_ > max_combined_bytes) is_holding() ? flush() : context_.request_commit();
   }
 
@@ -143,6 +142,23 @@ class ResultBuffer {
   bool is_holding() const { return task_.holds_results() && task_.is_within_cut(); }
   bool has_stored() const { return stored_names_ && !stored_names_->empty(); }
   bool must_store() const { return stored_names_ && (task_.has_deferred_work() || is_holding() || has_stored()); }
+
+  void encode(const RowChange& change) {
+    value_.clear();
+    append_number(value_, change.timestamp);
+    append_row(value_, change.new_row);
+    for (const streams::Header& header : change.headers) {
+      append_text(value_, header.key);
+      append_number(value_, header.value ? 1 : 0);
+      append_text(value_, header.value.value_or(""));
+    }
+  }
+
+  void store(std::string_view name, std::string_view value) {
+    const bool is_new = store_->get(&name) == nullptr;
+    store_->put(&name, &value);
+    if (is_new) stored_names_->push(name);
+  }
 
   // A lookup can ask for the last version of each timestamp.
   void keep_version(std::int64_t timestamp) {
@@ -177,15 +193,8 @@ class ResultBuffer {
 
   void pass_rows() {
     const bool stores = must_store();
-    for (const Rows::value_type* entry : order_) {
-      const std::string_view name = entry->first, value = entry->second;
-      if (stores) {
-        if (store_->get(&name) == nullptr) stored_names_->push(name);
-        store_->put(&name, &value);
-      } else {
-        emit(name, value);
-      }
-    }
+    for (const Rows::value_type* entry : order_)
+      stores ? store(entry->first, entry->second) : emit(entry->first, entry->second);
     order_.clear();
     rows_ = Rows();
     bytes_ = 0;
@@ -217,15 +226,15 @@ class ResultBuffer {
   Rows rows_;                                // as in the store, and newer
   std::vector<const Rows::value_type*> order_;
   std::size_t bytes_ = 0;
-  std::string name_;
+  std::string name_, value_;
   Row key_, row_;
   std::vector<streams::Header> headers_;
 };
 
 }  // namespace
 
-streams::NodeId add_change_combiner(const StepInput& input, streams::Graph& graph) {
-  return add_operator<ChangeCombiner>(graph, input.node, "", input);
+streams::NodeId add_change_combiner(const StepInput& input, streams::Graph& graph, Additions additions) {
+  return add_operator<ChangeCombiner>(graph, input.node, "", input, additions);
 }
 
 streams::NodeId add_result_buffer(const StepInput& input, const ResultBufferOptions& options, streams::Graph& graph) {

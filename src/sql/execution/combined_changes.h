@@ -2,6 +2,7 @@
 // tasks: a replay combines other changes, and could not retract what the crashed run had written.
 #pragma once
 
+#include <cstdint>
 #include <string>
 
 #include "sql/execution/relational_operators.h"
@@ -15,7 +16,10 @@ inline bool combines_per_commit(const streams::Task& task) {
 }
 
 // Replaces the changes from A to B and from B to C by one from A to C.
-streams::NodeId add_change_combiner(const StepInput& input, streams::Graph& graph);
+// A view that is filling has mostly additions, and holding those gains little unless a topic or a join follows.
+enum class Additions : std::uint8_t { wait, pass };
+streams::NodeId add_change_combiner(const StepInput& input, streams::Graph& graph,
+                                    Additions additions = Additions::wait);
 
 // For the keys and values of a result: passes on none that reflects only a part of a cut, if the task holds results.
 // While that spans commits, they wait in a store.

@@ -263,7 +263,8 @@ NodeId add_exchange(const ExchangeStep& step, const StepInput& input, const Oper
   streams::Graph& graph = context.graph;
   NodeId node = transform_rows(graph, input.node, row_exchanger(step, input.changes, context.log, context.failed_rows));
   if (input.changes && context.may_combine && (!step.topic.empty() || step.combines))
-    node = add_change_combiner({node, step.key.size(), step.columns.size(), true}, graph);
+    node = add_change_combiner({node, step.key.size(), step.columns.size(), true}, graph,
+                               step.topic.empty() ? Additions::pass : Additions::wait);
   if (input.changes) return step.topic.empty() ? node : repartition_changes(graph, node, step);
   const streams::Format format{internal_codec(step.key.size()), internal_codec(step.columns.size())};
   if (!step.topic.empty()) node = graph.repartition(node, step.topic, format, step.partitions);

@@ -19,6 +19,9 @@ namespace {
 constexpr std::int64_t min_cut_interval_ms = 10;
 // Up to here, a cut waits until the one before it has passed all stages, since both would compete for the processors.
 constexpr std::int64_t max_cut_interval_ms = 80;
+// After a cut that took more commits than a chain of views does, the next one waits for each further commit. So many
+// views of a busy table share their commits among its transactions. A reader that needs a new cut gets it at once.
+constexpr std::int64_t unpaced_commits = 10, pace_per_commit_ms = 12, max_pace_ms = 500;
 constexpr std::int64_t min_tick_interval_ms = 250;  // for cuts that only the clock needs
 constexpr std::int64_t cut_log_retry_ms = 500;
 
@@ -32,6 +35,7 @@ std::int64_t random_sender() {
 struct CutLog::Connection {
   kafka::Consumer consumer;
   kafka::Producer producer;
+  std::int64_t commits = 0;  // that stages have reported since the last advance
 
   Connection(kafka::Consumer reader, kafka::Producer writer)
       : consumer(std::move(reader)), producer(std::move(writer)) {}
@@ -235,7 +239,9 @@ kafka::Milliseconds CutLog::propose() {
   if (!has_new_ends_ && due == max_time) return kafka::Task::until_woken;
   const std::int64_t since = monotonic_ms() - advanced_at_;
   const bool is_busy = since < max_cut_interval_ms && machine_.has_order_from(advanced_to_);
-  const std::int64_t interval = is_busy ? max_cut_interval_ms : min_cut_interval_ms;
+  const std::int64_t commits = connection_ ? connection_->commits : 0;
+  const std::int64_t pace = std::min((commits - unpaced_commits) * pace_per_commit_ms, max_pace_ms);
+  const std::int64_t interval = std::max(pace, is_busy ? max_cut_interval_ms : min_cut_interval_ms);
   const std::int64_t delay =
       has_new_ends_ ? interval - since : std::max(due - wall_clock_ms(), min_tick_interval_ms - since);
   if (delay > 0) return Milliseconds(std::min<std::int64_t>(delay, INT32_MAX));
@@ -297,6 +303,8 @@ void CutLog::apply(const CutReport& report, std::int64_t offset, std::set<std::s
   }
   // The stage may read a topic whose statements were not sent, or that another server has not read yet.
   if (report.kind == CutReport::Kind::join) has_new_ends_ = true;
+  if (report.kind == CutReport::Kind::advance) connection_->commits = 0;
+  if (report.kind == CutReport::Kind::finish) ++connection_->commits;
   const CutNumber before = machine_.newest().number;
   changed.merge(machine_.apply(report, offset));
   if (report.kind == CutReport::Kind::advance && machine_.newest().number > before)

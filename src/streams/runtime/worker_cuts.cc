@@ -324,8 +324,8 @@ void Worker::release_results(std::int32_t subtopology, StageCut& stage) {
     const std::lock_guard lock(owned->shared->mutex);
     owned->whole = cut;
     mark_result(*owned->shared, cut.number);
-    stage.lists_outputs = owned->output->take_has_written() || stage.lists_outputs || stage.order->lists_outputs;
   }
+  stage.lists_outputs = stage.lists_outputs || stage.order->lists_outputs;
   stage.phase = StageCut::Phase::reporting;
 }
 
@@ -354,6 +354,14 @@ Result<Ends> Worker::list_outputs(std::int32_t subtopology, const CutOrder& orde
 void Worker::report_cut(std::int32_t subtopology, StageCut& stage) {
   CutReport report = report_of(CutReport::Kind::finish, subtopology);
   report.cut = stage.order->cut;
+  for (const std::size_t output : outputs_of_stage(instance_.plan, subtopology)) {
+    const auto delivered = writer_->take_ends(output);
+    stage.lists_outputs = stage.lists_outputs || !delivered;
+    if (!delivered || delivered->empty()) continue;
+    TopicEnds& ends = report.ends[topics_.topics[output].name];
+    ends.id = topics_.topics[output].id;
+    for (const auto& [partition, end] : *delivered) ends.raise(partition, end);
+  }
   if (stage.lists_outputs) {
     Result<Ends> ends = list_outputs(subtopology, *stage.order);
     if (!ends && ok(check_topics())) run_again_in(report_retry_ms);

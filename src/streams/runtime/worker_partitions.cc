@@ -93,8 +93,12 @@ Result<bool> Worker::has_grown_on_any_broker(const ClusterTopic& known) {
 std::string Worker::find_grown_source() {
   if (obstacle_ || monotonic_ms() < next_partition_check_) return {};
   std::set<std::string> names;
-  for (const auto& [partition, entry] : active_inputs_)
-    if (!entry.second->is_internal) names.insert(partition.topic);
+  for (const auto& [partition, entry] : active_inputs_) {
+    const std::size_t topic = entry.first->shared->task->subtopology().inputs[entry.second->index];
+    // Such a topic has only the records of one application, whose cuts show a new partition in time.
+    const bool has_own_writer = instance_.plan.graph.topics[topic].uncompacted_ms > 0 && entry.second->is_gated;
+    if (!entry.second->is_internal && !has_own_writer) names.insert(partition.topic);
+  }
   if (names.empty() || !open_observer()) return {};
   const Result<kafka::Metadata> found = observer_.value().describe_topics(names);
   next_partition_check_ = monotonic_ms() + (found ? partition_check_ms : failed_partition_check_ms);

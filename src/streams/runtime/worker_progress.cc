@@ -207,6 +207,14 @@ kafka::CommittedOffsets Worker::state_progress() {
 
 // Each commit logs every changed row, so frequent commits would slow down a worker that is already behind.
 std::int64_t Worker::commit_interval() const {
+  const auto is_working = [](const auto& entry) { return entry.second.cut.phase != StageCut::Phase::idle; };
+  const bool has_default_interval = settings_.backlog_commit_interval_ms > settings_.commit_interval_ms;
+  // Nobody sees a part of a cut, so there a commit only shortens the recovery, and keeps a transaction from expiring.
+  if (follows_cuts() && has_default_interval && std::ranges::any_of(parts_, is_working)) {
+    const std::int64_t unit = settings_.backlog_commit_interval_ms;
+    const std::int64_t began = writer_->transaction_began_at().value_or(monotonic_ms());
+    return std::min(5 * unit, began - committed_at_ + (2 * unit));
+  }
   const bool has_backlog = std::ranges::any_of(active_inputs_, [](const auto& entry) {
     const TaskInput& input = *entry.second.second;
     return input.known_end() - input.position() >= min_backlog_records;

@@ -9,7 +9,8 @@ namespace highwater::streams {
 namespace {
 
 constexpr std::string_view inputs_header = "inputs";
-constexpr std::int64_t limits_max_age_ms = 1'000;  // for refusing a record
+constexpr std::int64_t limits_max_age_ms = 1'000;   // for refusing a record
+constexpr std::int64_t max_followed_records = 500;  // beyond that, listing the offsets costs less
 
 records::Codec codec_of(const Config& config) {
   SettingReader reader({config.begin(), config.end()});
@@ -53,8 +54,10 @@ Result<void> Writer::check() {
 }
 
 bool Writer::begin() {
-  if (instance_.settings.is_exactly_once && !in_transaction_ && !has_failed_)
+  if (instance_.settings.is_exactly_once && !in_transaction_ && !has_failed_) {
     in_transaction_ = record_result(producer_.begin_transaction());
+    began_at_ = monotonic_ms();
+  }
   return !has_failed_;
 }
 
@@ -64,6 +67,23 @@ Result<void> Writer::produce(const kafka::Record& record) {
   return producer_.send(record, [this](const Result<kafka::Delivered>& delivered) {
     if (!delivered) record_result(std::unexpected(delivered.error()));
   });
+}
+
+Result<void> Writer::produce_result(std::size_t topic, const kafka::Record& record) {
+  if (!instance_.plan.graph.cuts.gates_input() || ++sent_[topic] > max_followed_records) return produce(record);
+  if (!begin()) return {};
+  return producer_.send(record, [this, topic](const Result<kafka::Delivered>& delivered) {
+    if (!delivered) return (void)record_result(std::unexpected(delivered.error()));
+    const std::lock_guard lock(mutex_);
+    std::int64_t& end = result_ends_[topic][delivered->partition];
+    end = std::max(end, delivered->offset + 1);
+  });
+}
+
+std::optional<std::map<std::int32_t, std::int64_t>> Writer::take_ends(std::size_t topic) {
+  const std::lock_guard lock(mutex_);
+  std::map<std::int32_t, std::int64_t> ends = std::exchange(result_ends_[topic], {});
+  return std::exchange(sent_[topic], 0) > max_followed_records ? std::nullopt : std::optional(std::move(ends));
 }
 
 std::optional<TopicLimits> Writer::read_limits(std::size_t topic) const {
@@ -159,7 +179,7 @@ Result<void> Writer::send(std::size_t topic, kafka::Record& record, NullableByte
     }
     record.partition = client::partition_of_key(as_bytes(*partition_key), count);
   }
-  Result<void> sent = produce(record);
+  Result<void> sent = produce_result(topic, record);
   if (sent || sent.error().code == api::wire_code(api::ErrorCode::message_too_large)) return sent;
   // The topic was recreated with fewer partitions. The next worker looks it up.
   if (record.partition && sent.error().kind == Error::Kind::config && !instance_.plan.graph.topics[topic].is_internal)

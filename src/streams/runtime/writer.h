@@ -41,6 +41,12 @@ class Writer {
   // The tasks are flushed. `offsets` go to the group, and each task's part of `positions` to its changelogs.
   Result<void> commit(std::span<SharedTask* const> tasks, const kafka::CommittedOffsets& offsets,
                       const Positions& positions);
+  std::optional<std::int64_t> transaction_began_at() const {
+    return in_transaction_ ? std::optional(began_at_) : std::nullopt;
+  }
+  // After a commit: by partition, the offset after the last record that this writer has sent to the topic since the
+  // last call. Nothing if there were too many records to follow each one.
+  std::optional<std::map<std::int32_t, std::int64_t>> take_ends(std::size_t topic);
   // The first failure of the producer. After one, nothing is committed.
   Result<void> check();
   // Makes a broker's refusal of a record transient, if the next worker can foresee or avoid it.
@@ -60,6 +66,7 @@ class Writer {
   bool record_result(const Result<void>& result);
   bool begin();
   Result<void> produce(const kafka::Record& record);
+  Result<void> produce_result(std::size_t topic, const kafka::Record& record);
   Result<void> log_changes(std::span<SharedTask* const> tasks, Stores stores);
   void log_progress(std::span<SharedTask* const> tasks, const Positions& positions);
   Result<void> advance_changelogs();
@@ -71,6 +78,7 @@ class Writer {
   std::shared_ptr<SharedTask> global_;
   std::map<std::size_t, std::int32_t> partition_counts_;  // of topics with windowed keys
   std::map<Store*, std::int64_t> logged_;                 // changes in the current commit
+  std::map<std::size_t, std::int64_t> sent_;              // by topic: the records since take_ends()
   std::map<std::size_t, KnownLimits> limits_;
   std::map<std::size_t, client::PartitionerGuess> partitioners_;
   std::map<std::string, std::string> logged_positions_;  // by the log's id and the key
@@ -78,10 +86,12 @@ class Writer {
   records::Codec codec_;
   std::int64_t wall_clock_ = wall_clock_ms();  // as of the last check()
   bool in_transaction_ = false;
+  std::int64_t began_at_ = 0;  // the last transaction
   std::atomic<bool> has_failed_ = false;
-  std::mutex mutex_;  // guards the next two, which delivery callbacks write
+  std::mutex mutex_;  // guards the next three, which delivery callbacks write
   std::optional<Error> error_;
   std::map<Store*, std::int64_t> changelog_ends_;
+  std::map<std::size_t, std::map<std::int32_t, std::int64_t>> result_ends_;
   kafka::Producer producer_;
 };
 
