@@ -18,6 +18,12 @@ void Commit::on_truncated(Offset end) {
   durable_ = std::min(durable_, end);
 }
 
+void Commit::on_written(Offset end) {
+  if (end <= written_) return;
+  written_ = end;
+  has_rolled_back_ = false;
+}
+
 // Also for what was written before space ran out, or before the durability became stricter.
 bool Commit::wants_sync(const CommitFacts& facts) const {
   const Offset due = facts.syncs_each_write ? written_ : std::min(overdue_end_, written_);
@@ -46,7 +52,11 @@ CommitStep Commit::enter(Phase phase, CommitStep step) {
 CommitStep Commit::next(const CommitFacts& facts) {
   HW_CHECK(!is_waiting() && phase_ != Phase::writing);
   if (is_writing_ahead_) return CommitStep::wait_for_write_ahead;
-  if (std::exchange(has_failed_write_, false)) return enter(Phase::ended, CommitStep::roll_back);
+  if (std::exchange(has_sent_entry_, false)) return enter(Phase::journaling, CommitStep::journal);
+  if (std::exchange(has_failed_write_, false)) {
+    has_rolled_back_ = true;
+    return enter(Phase::ended, CommitStep::roll_back);
+  }
   if (phase_ == Phase::idle || phase_ == Phase::new_group) return begin_group(facts);
   if (phase_ == Phase::collected && wants_commit(facts)) return begin_write(facts);
   if (phase_ == Phase::written && needs_durability_ && facts.is_ready) return make_durable(facts);
@@ -74,20 +84,16 @@ CommitStep Commit::begin_write(const CommitFacts& facts) {
   if (!facts.has_slot) return CommitStep::wait_for_slot;
   // An entry must continue durable bytes; otherwise a replay would leave a hole before it.
   const bool continues = facts.kept_from == durable_ && facts.kept_bytes + facts.staged_bytes != 0;
-  uses_journal_ = continues && facts.syncs_each_write && facts.has_file && facts.is_in_active_segment &&
-                  !is_sync_requested() && round_ != Round::to_segment && suits_journal(facts);
+  // On a disk that stays full, each attempt would cost an entry and its release.
+  has_sent_entry_ = continues && facts.syncs_each_write && facts.has_file && facts.is_in_active_segment &&
+                    !is_sync_requested() && round_ != Round::to_segment && !has_rolled_back_ && suits_journal(facts);
   needs_durability_ = facts.syncs_each_write || wants_sync(facts);
   if (facts.staged_bytes != 0) was_last_write_large_ = facts.staged_bytes >= facts.large_bytes;
   step_end_ = facts.end;
-  return enter(Phase::writing, uses_journal_ ? CommitStep::write_for_journal : CommitStep::write);
+  return enter(Phase::writing, has_sent_entry_ ? CommitStep::write_with_entry : CommitStep::write);
 }
 
 CommitStep Commit::make_durable(const CommitFacts& facts) {
-  // The log may have rolled during the write, and a replay ignores entries for a closed segment.
-  if (std::exchange(uses_journal_, false) && facts.is_in_active_segment) {
-    HW_CHECK(step_end_ == written_);
-    return enter(Phase::journaling, CommitStep::journal);
-  }
   if (!facts.has_slot) return CommitStep::wait_for_slot;
   step_end_ = written_;
   return enter(Phase::syncing, CommitStep::sync);
@@ -108,11 +114,13 @@ void Commit::on_write_ended(WriteResult result) {
   phase_ = Phase::written;
 }
 
-void Commit::on_journaled() {
+bool Commit::on_journaled() {
   HW_CHECK(phase_ == Phase::journaling);
+  phase_ = Phase::ended;
+  if (has_failed_write_ && written_ < step_end_) return false;
   journaled_from_ = synced_end();
   advance_durable(step_end_);
-  phase_ = Phase::ended;
+  return true;
 }
 
 void Commit::on_synced() {

@@ -5,7 +5,9 @@
 //
 //   collect ─► write ─► journal ─► sync, unless the journal took it ─► end_group
 //
-// A write ahead and a sync in the background may run beside the steps that wait.
+// The journal's entry leaves when the write begins, so that the disk works during the copy into the page cache. The
+// group is durable only when both have succeeded. A write ahead and a sync in the background may run beside the steps
+// that wait.
 #pragma once
 
 #include <algorithm>
@@ -38,7 +40,7 @@ struct CommitFacts {
   Followers followers = Followers::none;
   Offset end = 0;
   std::uint64_t staged_bytes = 0;  // appended, and not handed to a write
-  // The driver keeps the batches of write_for_journal and of writes ahead, until the next journal or sync step.
+  // The driver keeps the batches of writes ahead for the next entry, until a write or sync step begins.
   std::uint64_t kept_bytes = 0;
   Offset kept_from = 0;                        // the written end if there are none
   bool is_in_active_segment = true;            // the kept and the staged batches
@@ -52,13 +54,13 @@ enum class CommitStep : std::uint8_t {
   finish,
   collect,  // then on_round()
   wait_for_slot,
-  write,              // then on_write_ended()
-  write_for_journal,  // likewise
-  journal,            // then on_journaled(), or end_step() if it has not taken the entry
-  sync,               // then on_synced(), or end_step() if it has failed
+  write,             // then on_write_ended()
+  write_with_entry,  // likewise; it first sends an entry to the journal, and `journal` always follows
+  journal,           // awaits that entry; then on_journaled(), or end_step() if the journal has not taken it
+  sync,              // then on_synced(), or end_step() if it has failed
   sync_in_background,
   wait_for_write_ahead,
-  roll_back,  // after a failed write
+  roll_back,  // after a failed write, whose entry may be durable and must be released
   end_group,
 };
 
@@ -75,7 +77,7 @@ class Commit {
   // The log was opened or restarted, and its files are synced.
   void reset(Offset end) { written_ = durable_ = end; }
   void on_truncated(Offset end);
-  void on_written(Offset end) { written_ = std::max(written_, end); }
+  void on_written(Offset end);
 
   bool is_idle() const { return phase_ == Phase::idle; }
   bool wants_commit(const CommitFacts& facts) const;
@@ -84,7 +86,10 @@ class Commit {
   void on_round(Round route);
   void on_write_ended(WriteResult result);
   bool needs_durability() const { return needs_durability_; }
-  void on_journaled();
+  // A roll syncs, which must not overlap another step, and a replay ignores an entry for a closed segment.
+  bool may_begin_segment() const { return !is_writing_ahead_ && !has_sent_entry_; }
+  // False if the entry's write has failed, so that nothing has become durable.
+  bool on_journaled();
   void on_synced();
   void end_step();
 
@@ -150,8 +155,9 @@ class Commit {
   SyncRequest request_ = SyncRequest::none;
   SyncRequest background_ = SyncRequest::none;
   bool needs_durability_ = false;  // of this group
-  bool uses_journal_ = false;      // likewise
-  bool has_failed_write_ = false;
+  bool has_sent_entry_ = false;    // from write_with_entry until the journal step begins
+  bool has_failed_write_ = false;  // until the rollback begins
+  bool has_rolled_back_ = false;   // and no batch has been written since
   bool is_writing_ahead_ = false;
   bool was_last_write_large_ = false;
 };

@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <utility>
 
 #include "common/foundation/base/random.h"
 
@@ -114,15 +115,19 @@ class CommitModel {
     const CommitFacts now = facts();
     const CommitStep step = commit.next(now);
     ++steps[step];
-    if (step == CommitStep::write || step == CommitStep::write_for_journal) {
+    REQUIRE((step == CommitStep::journal) == entry_end_.has_value());
+    if (step == CommitStep::write_with_entry) {
+      // A replay needs entries without a hole, for the last segment.
+      REQUIRE(now.kept_from <= std::max(synced_, journaled_));
+      REQUIRE(now.kept_from >= segment_);
+      REQUIRE_FALSE(commit.may_begin_segment());
+      entry_end_ = end_;
+    }
+    if (step == CommitStep::write || step == CommitStep::write_with_entry) {
       REQUIRE(now.has_slot);
-      step == CommitStep::write ? kept_from_.reset() : keep();
+      kept_from_.reset();
       written_segment_ = segment_;
       begin_write();
-    } else if (step == CommitStep::journal) {
-      // A replay needs entries without a hole, for the last segment.
-      REQUIRE(kept_from_.value() <= std::max(synced_, journaled_));
-      REQUIRE(kept_from_.value() >= segment_);
     } else if (step == CommitStep::collect) {
       REQUIRE(commit.uncommitted_bytes(now) < large);
     } else if (step == CommitStep::sync_in_background) {
@@ -130,7 +135,7 @@ class CommitModel {
     } else if (step == CommitStep::end_group) {
       commit.leave_round();
     }
-    if (step == CommitStep::journal || step == CommitStep::sync) kept_from_.reset();
+    if (step == CommitStep::sync) kept_from_.reset();
     step_end_ = file_;
     step_ = step;
   }
@@ -142,20 +147,21 @@ class CommitModel {
     step_.reset();
     if (step == CommitStep::collect) {
       commit.on_round(random_.below(2) == 0 ? Round::to_journal : Round::to_segment);
-    } else if (step == CommitStep::write || step == CommitStep::write_for_journal) {
+    } else if (step == CommitStep::write || step == CommitStep::write_with_entry) {
       const WriteResult result = end_write();
       if (result == WriteResult::written) file_segment_ = written_segment_;
       commit.on_write_ended(result);
     } else if (step == CommitStep::journal && happens()) {
+      entry_end_.reset();
       commit.end_step();
     } else if (step == CommitStep::journal) {
-      journaled_ = step_end_;
-      commit.on_journaled();
+      journaled_ = std::exchange(entry_end_, std::nullopt).value();
+      REQUIRE(commit.on_journaled() == (journaled_ <= file_));
     } else if (step == CommitStep::sync) {
       synced_ = step_end_;
       commit.on_synced();
     } else if (step == CommitStep::roll_back) {
-      commit.on_truncated(end_ = handed_ = synced_ = file_);
+      commit.on_truncated(end_ = handed_ = synced_ = journaled_ = file_);
       flush_end_ = std::min(flush_end_, end_);
       segment_ = file_segment_;
       kept_from_.reset();
@@ -166,6 +172,7 @@ class CommitModel {
   Conditions conditions_;
   std::optional<CommitStep> step_;
   std::optional<Offset> kept_from_;
+  std::optional<Offset> entry_end_;  // of the one that is sent
   Offset end_ = 0;
   Offset handed_ = 0;  // to a write
   Offset file_ = 0;
@@ -220,6 +227,27 @@ TEST_CASE("a large write waits for no round, and nothing is written during its s
   CHECK_FALSE(commit.begin_write_ahead(facts));
   commit.on_synced();
   CHECK(commit.durable_end() == 5);
+}
+
+TEST_CASE("an entry whose write has failed makes nothing durable, and none follows it until a write has succeeded") {
+  Commit commit;
+  CommitFacts facts{.end = 1, .staged_bytes = 1, .journal_bytes_max = large};
+  REQUIRE(commit.next(facts) == CommitStep::write_with_entry);
+  commit.on_write_ended(WriteResult::failed);
+  REQUIRE(commit.next(facts) == CommitStep::journal);
+  CHECK_FALSE(commit.on_journaled());
+  CHECK(commit.durable_end() == 0);
+  REQUIRE(commit.next(facts) == CommitStep::roll_back);
+  REQUIRE(commit.next(facts) == CommitStep::end_group);
+
+  REQUIRE(commit.next(facts) == CommitStep::write);
+  commit.on_write_ended(WriteResult::written);
+  REQUIRE(commit.next(facts) == CommitStep::sync);
+  commit.on_synced();
+  REQUIRE(commit.next(facts) == CommitStep::end_group);
+  facts.kept_from = 1;
+  facts.end = 2;
+  CHECK(commit.next(facts) == CommitStep::write_with_entry);
 }
 
 TEST_CASE("flush.ms is due for the writes before its timer, as far as they still exist") {

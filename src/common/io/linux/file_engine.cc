@@ -53,7 +53,10 @@ FileEngine::FileEngine(const Deps& deps, const LinuxOptions& options, LoopAccess
       is_isolated_(options.volume_table->access().size() > 1),
       thread_(deps.inbox, "hw-files", options.file_queue_limit),
       pool_(deps.inbox, "hw-disk", pool_threads_max),
-      small_writes_(deps.reactor, deps.inbox, access == LoopAccess::guarded ? &deps.standby : nullptr),
+      small_writes_(deps.reactor, deps.inbox, access == LoopAccess::guarded ? &deps.standby : nullptr,
+                    [this] {
+                      if (ring_ != nullptr) ring_->submit();
+                    }),
       durable_pool_(deps.inbox, "hw-journal", durable_threads_max),
       read_threads_(deps.inbox),
       write_back_thread_(deps.inbox, "hw-write-back", write_backs_max),
@@ -102,7 +105,7 @@ bool FileEngine::read_on_worker(std::unique_ptr<ReadOperation> operation) {
 
 void FileEngine::carry_out(std::unique_ptr<FileOperation> operation) {
   const FileOperation::Kind kind = operation->kind();
-  if (kind == FileOperation::Kind::durable_write || (kind == FileOperation::Kind::short_durable_write && !ring_)) {
+  if (kind == FileOperation::Kind::durable_write || (kind == FileOperation::Kind::direct_durable_write && !ring_)) {
     durable_pool_.submit(std::move(operation));
   } else if (ring_ != nullptr) {
     ring_->start(std::move(operation));

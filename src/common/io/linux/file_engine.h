@@ -96,8 +96,7 @@ class FileEngine {
   Background thread_;
   JobPool pool_;
   SmallWrites small_writes_;
-  // A ring leaves the end of a durable write to a kernel worker, which waits for a CPU under load. Only short writes
-  // go there: they come from clients that wait, for which waking a thread costs more.
+  // For the durable writes that no ring takes: those through the page cache, and those that a probe must follow.
   JobPool durable_pool_;
   ReadThreads read_threads_;
   Background write_back_thread_;

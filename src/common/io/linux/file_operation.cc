@@ -59,7 +59,7 @@ bool FileOperation::advance(std::int64_t result) {
   if (result < 0) {
     const int error = static_cast<int>(-result);
     // On a ring, such a write includes its sync.
-    const bool has_synced = is_sync || (kind_ == Kind::short_durable_write && error == EIO);
+    const bool has_synced = is_sync || (kind_ == Kind::direct_durable_write && error == EIO);
     if (has_synced && volume() != nullptr) volume()->on_sync_error(error);
     outcome_ = std::unexpected(kind_ == Kind::read ? io_error_of(error) : write_error_of(error));
     return true;
@@ -93,7 +93,7 @@ void FileOperation::run() {
         break;
       case Kind::write:
       case Kind::durable_write:
-      case Kind::short_durable_write:
+      case Kind::direct_durable_write:
         result = ::pwritev(fd(), vectors(), count, static_cast<off_t>(offset_));
         break;
       case Kind::sync_data:
@@ -107,7 +107,7 @@ void FileOperation::run() {
         return;
     }
     if (!advance(result < 0 ? -errno : result)) continue;
-    if ((kind_ != Kind::durable_write && kind_ != Kind::short_durable_write) || !outcome_.has_value()) return;
+    if ((kind_ != Kind::durable_write && kind_ != Kind::direct_durable_write) || !outcome_.has_value()) return;
     kind_ = Kind::sync_data;
   }
 }
@@ -157,10 +157,8 @@ WriteOperation::WriteOperation(std::shared_ptr<OpenFile> file, std::uint64_t off
 
 // An overwrite depends on no commit of the file system.
 void WriteOperation::make_durable(Path path) {
-  constexpr std::size_t short_bytes_max = std::size_t{32} << 10;
   needs_probe_ = volume() != nullptr && volume()->traits().needs_probe && file_->is_shorter_than(offset_ + length_);
-  const bool is_short = path == Path::direct && length_ <= short_bytes_max && !needs_probe_;
-  kind_ = is_short ? Kind::short_durable_write : Kind::durable_write;
+  kind_ = path == Path::direct && !needs_probe_ ? Kind::direct_durable_write : Kind::durable_write;
 }
 
 SyncOperation::SyncOperation(std::shared_ptr<OpenFile> file, SyncKind kind, Promise<IoStatus> promise)

@@ -43,8 +43,8 @@ class OpenFile {
 
 class FileOperation : public Job {
  public:
-  // A `probe` follows a sync on a volume that needs one. A `short_durable_write` is direct, and needs none.
-  enum class Kind : std::uint8_t { read, write, durable_write, short_durable_write, sync_data, sync_all, probe };
+  // A `probe` follows a sync on a volume that needs one. A `direct_durable_write` needs none.
+  enum class Kind : std::uint8_t { read, write, durable_write, direct_durable_write, sync_data, sync_all, probe };
 
   // What the next system call has to do.
   Kind kind() const { return kind_; }

@@ -8,6 +8,7 @@
 #include <csignal>
 #include <string>
 
+#include "common/io/huge_slice.h"
 #include "common/io/linux/linux_reactor.h"
 #include "common/io/linux/test_support.h"
 #include "common/io/linux/volumes.h"
@@ -266,6 +267,24 @@ TEST_CASE("a durable write does not wait for the file thread") {
     [[maybe_unused]] const FileResult opened = co_await std::move(opening);
     const std::string once(as_text(blocks.view()));
     CHECK((content_of(folder / "f") == once + once));
+  });
+}
+
+TEST_CASE("a durable direct overwrite of any size goes to the ring, or works without one") {
+  with_each_engine([](LinuxReactor& reactor, const TemporaryFolder& folder) -> Task<void> {
+    const std::unique_ptr<File> file = co_await open_file(reactor, folder / "f", OpenMode::create_new);
+    const bool uses_ring = file->begin_direct_writes() && reactor.file_engine() == FileEngineKind::io_uring;
+    Slice block = huge_slice(3 << 20);
+    std::uint64_t started = 0;
+    for (const int fill : {1, 2}) {
+      std::ranges::fill(block.writable(), static_cast<std::uint8_t>(fill));
+      std::vector<Slice> slices(1, block);
+      started = reactor.counters().ring_operations;
+      const IoStatus written = co_await file->write_durably(0, std::move(slices));
+      CHECK(written);
+    }
+    CHECK(reactor.counters().ring_operations - started == (uses_ring ? 1U : 0U));
+    CHECK((content_of(folder / "f") == as_text(block.view())));
   });
 }
 

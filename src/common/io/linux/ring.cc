@@ -61,7 +61,7 @@ Ring::~Ring() {
 
 void Ring::start(std::unique_ptr<FileOperation> operation) {
   ++started_;
-  if (operation->kind() == FileOperation::Kind::short_durable_write) return waiting_.push_front(std::move(operation));
+  if (operation->kind() == FileOperation::Kind::direct_durable_write) return waiting_.push_front(std::move(operation));
   waiting_.push_back(std::move(operation));
 }
 
@@ -76,7 +76,7 @@ void Ring::prepare(FileOperation& operation) {
     case FileOperation::Kind::write:
       io_uring_prep_writev(entry, operation.fd(), operation.vectors(), operation.vector_count(), operation.offset());
       break;
-    case FileOperation::Kind::short_durable_write:
+    case FileOperation::Kind::direct_durable_write:
       io_uring_prep_writev(entry, operation.fd(), operation.vectors(), operation.vector_count(), operation.offset());
       entry->rw_flags = RWF_DSYNC;
       break;

@@ -34,7 +34,11 @@ void SmallWrites::add(std::unique_ptr<WriteOperation> write) {
   reactor_->request_turn_end(*this);
 }
 
+// A journal defers its block once too. It was asked first, so its block leaves before these writes.
 void SmallWrites::at_turn_end() {
+  is_deferred_ = !is_deferred_;
+  if (is_deferred_) return reactor_->request_turn_end(*this);
+  before_writes_();
   auto batch = std::make_unique<WriteBatch>(std::exchange(waiting_, {}));
   const Instant began = reactor_->precise_now();
   const bool is_quick = standby_ != nullptr && began >= slow_until_ && thread_.under_way() == 0;

@@ -9,6 +9,7 @@
 #include "broker/engine/log/journal/journal_link.h"
 #include "common/foundation/base/planted.h"
 #include "common/foundation/crypto/crc32c.h"
+#include "common/io/huge_slice.h"
 
 namespace highwater::engine {
 
@@ -275,9 +276,12 @@ io::Task<void> Journal::write_block() {
   request_syncs();
 }
 
-// From in_flight_. A direct write needs aligned memory, so the batches are copied.
+// From in_flight_. A direct write needs aligned memory, so the batches are copied. The buffer stays as large as the
+// largest block has made it, which is at most two huge pages.
 Slice Journal::assemble_block(std::size_t bytes) {
-  if (buffer_.size() < bytes) buffer_ = io::aligned_slice(std::max(bytes, 2 * buffer_.size()));
+  if (buffer_.size() < bytes)
+    buffer_ =
+        bytes < large_block_bytes ? io::aligned_slice(std::max(bytes, 2 * buffer_.size())) : io::huge_slice(bytes);
   const MutableBytes to = buffer_.writable().first(bytes);
   entries_.clear();
   for (const Request& request : in_flight_) entries_.push_back(request.entry.bytes);

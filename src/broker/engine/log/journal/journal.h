@@ -198,7 +198,8 @@ class JournaledLog {
   JournaledLog(const JournaledLog&) = delete;
   JournaledLog& operator=(const JournaledLog&) = delete;
 
-  // For batches that are written to the segment already, behind durable ones. Sets partition, length and checksum.
+  // For batches behind durable ones. Their write to the segment may still be under way, and needs a release() if it
+  // fails. Sets partition, length and checksum.
   io::Future<JournalOutcome> append(JournalEntry entry, std::vector<Slice> batches);
   // The segments no longer depend on any entry of this log.
   void note_synced();

@@ -58,7 +58,6 @@ bool Journal::wants_switch() {
 void Journal::switch_files() {
   previous_first_sequence_ = current().first_sequence;
   current_ ^= 1;
-  buffer_ = {};  // it would stay as large as the largest burst has made it
   current().first_sequence = sequence_;
   to_sync_ = older().unsynced.size();
   const Duration filled_in = reactor_.now() - std::exchange(switched_at_, reactor_.now());

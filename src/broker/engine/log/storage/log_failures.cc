@@ -70,6 +70,8 @@ io::Task<void> LogFailures::roll_back() {
       co_return;
     }
   }
+  // The entry of the failed write may be durable, and a replay would write its batches behind the new end.
+  if (state_.status == LogStatus::repairing) static_cast<void>(co_await committer_.leave_journal());
   if (state_.status != LogStatus::repairing) co_return;
   // Only now, when no power cut can bring it back: the listener treats the rolled-back records as absent.
   committer_.fail_flushes(StoreError::rolled_back, end);

@@ -1,7 +1,7 @@
 // Handles the I/O failures of one log (rule W11).
 //
 //   no space   the partial write is cut off, and everything above the written end is rolled back, also in the
-//              Admission. The listener is told, and the log takes appends again once it is ready
+//              Admission and the journal. The listener is told, and the log takes appends again once it is ready
 //   any doubt  the log is fenced for the life of the process: no append, and no read at or above the durable end
 #pragma once
 

@@ -288,6 +288,53 @@ TEST_CASE("journal: truncated records do not return, also if the node stops mean
   });
 }
 
+TEST_CASE("journal: a record that a full disk has refused does not return, whenever the power is cut") {
+  static bool has_begun = false;
+  static Values expected;  // once the answer to "refused" has come
+  int revived = 0;
+  int refused = 0;
+  for (std::uint64_t seed = 1; seed <= 200; ++seed) {
+    CAPTURE(seed);
+    has_begun = false;
+    expected.clear();
+    Rig rig(seed);
+    rig.start(
+        [](TestNode& node) -> io::Task<void> {
+          co_await fill_journal(node);
+          disk_of(node).conditions().full_under = "/data";
+          has_begun = true;
+          const auto outcome = co_await node.append(one_record("refused"), Acks::all, 1);
+          REQUIRE(outcome.error == ErrorCode::kafka_storage_error);
+          expected = {"e"};
+          co_await pause(node, Duration::from_ms(3));
+          disk_of(node).conditions().full_under.clear();
+          co_await append_value(node, 1, "f");
+          expected = {"e", "f"};
+        },
+        1 + (seed % 3));
+    while (!has_begun) rig.world.run_for(Duration::from_us(50));
+    rig.world.run_for(Duration::from_us(static_cast<std::int64_t>(seed) * 100));
+    seed % 4 == 0 ? rig.machine.kill(*rig.process) : rig.machine.power_cut();
+    if (seed % 4 != 0) rig.machine.boot();
+    rig.machine.disk().conditions().full_under.clear();
+    static Values found;
+    rig.run([](TestNode& node) -> io::Task<void> {
+      co_await node.start(2, 1);
+      REQUIRE_FALSE(is_suspect(node, 1));
+      found = co_await stored_values(node, 1);
+    });
+    REQUIRE(found.size() >= 5);
+    const Values last(found.begin() + 4, found.end());
+    // A record without an answer may be there or not.
+    const Values with_unanswered = expected.empty() ? Values{"e", "refused"} : Values{"e", "f"};
+    CHECK((last == with_unanswered || last == (expected.empty() ? Values{"e"} : expected)));
+    revived += last.back() == "refused" ? 1 : 0;
+    refused += expected.empty() ? 0 : 1;
+  }
+  CHECK(revived > 0);
+  CHECK(refused > 0);
+}
+
 TEST_CASE("journal: the records of a removed replica do not return when it is assigned again") {
   Rig rig;
   rig.run([](TestNode& node) -> io::Task<void> {

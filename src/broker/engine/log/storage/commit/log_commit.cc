@@ -1,5 +1,6 @@
 // Append and group commit: how batches get to the tail, and from there to the files.
 #include <memory>
+#include <optional>
 #include <utility>
 
 #include "broker/engine/log/storage/log_store.h"
@@ -125,7 +126,7 @@ log::CommitStep LogCommitter::begin_step(log::CommitStep previous) {
   log::CommitFacts now = facts();
   now.has_slot = now.has_slot || has_waited;
   const Step step = commit_.next(now);
-  const bool uses_slot = step == Step::write || step == Step::write_for_journal || step == Step::sync;
+  const bool uses_slot = step == Step::write || step == Step::write_with_entry || step == Step::sync;
   if (uses_slot && !has_waited) slots_.try_take();
   if (has_waited && !uses_slot) slots_.release();
   return step;
@@ -133,7 +134,7 @@ log::CommitStep LogCommitter::begin_step(log::CommitStep previous) {
 
 io::Task<void> LogCommitter::commit_loop() {
   commit_began_ = reactor_.now();
-  JournalEntry entry;
+  std::optional<SentEntry> entry;
   for (Step step = begin_step(Step::finish); step != Step::finish; step = begin_step(step)) {
     if (step == Step::write || step == Step::sync || step == Step::roll_back) kept_ = {};
     switch (step) {
@@ -143,15 +144,15 @@ io::Task<void> LogCommitter::commit_loop() {
       case Step::wait_for_slot:
         co_await slots_.wait();
         break;
-      case Step::write_for_journal:
-        keep_staged();
-        entry = plan_entry();
+      case Step::write_with_entry:
+        entry.emplace(send_entry());
         [[fallthrough]];
       case Step::write:
         co_await write_staged();
         break;
       case Step::journal:
-        co_await commit_to_journal(entry);
+        HW_CHECK(entry.has_value());
+        co_await await_entry(*std::exchange(entry, std::nullopt));
         break;
       case Step::sync:
         co_await sync_written();
@@ -243,8 +244,7 @@ io::Task<void> LogCommitter::write_staged() {
     if (done.has_value()) done = co_await write_run(rest.first(count));
     rest = rest.subspan(count);
   }
-  // A roll syncs, which must not overlap the step that a write ahead runs beside.
-  if (done.has_value() && staged_.list.empty() && wants_segment() && !commit_.is_writing_ahead())
+  if (done.has_value() && staged_.list.empty() && wants_segment() && commit_.may_begin_segment())
     done = co_await roller_.begin_segment(*state_.segments.back());
   slots_.release();
   if (!done.has_value()) write_error_ = done.error();

@@ -1,7 +1,7 @@
 // Takes the appends of one log from its tail to the disk. It carries out the steps of machines/log/commit.h.
 //
-// Group commit: what is appended while a write is under way leaves with the next one. In fsync durability each write is
-// followed by an entry in the journal if it is small, else by its fdatasync; in page-cache durability only flush(),
+// Group commit: what is appended while a write is under way leaves with the next one. In fsync durability a small write
+// has an entry in the journal, and a large one is followed by its fdatasync; in page-cache durability only flush(),
 // flush.messages, flush.ms, a roll and a close sync. While the disk has a backlog, its scheduler (disk_queue.h) decides
 // when a write that is not large is made durable, and in which of the two ways.
 #pragma once
@@ -82,6 +82,13 @@ class LogCommitter final : private io::TurnEndHook {
     std::vector<Staged> list;
     std::uint64_t bytes = 0;
   };
+  struct SentEntry {
+    Offset segment = 0;  // its base
+    std::uint64_t position = 0;
+    std::uint64_t end_position = 0;
+    Instant sent_at;
+    io::Future<JournalOutcome> outcome;
+  };
   struct FlushWaiter {
     Offset end;
     io::Promise<Result<void, StoreError>> promise;
@@ -113,8 +120,8 @@ class LogCommitter final : private io::TurnEndHook {
   void sync_failed(io::IoError error);
 
   std::uint64_t journal_bytes_max() const;
-  JournalEntry plan_entry() const;
-  io::Task<void> commit_to_journal(JournalEntry entry);
+  SentEntry send_entry();
+  io::Task<void> await_entry(SentEntry entry);
   void write_back(Segment& segment, std::uint64_t from, std::uint64_t to);
   io::Task<void> sync_in_background();
   io::Task<void> end_background_sync();

@@ -37,41 +37,45 @@ std::uint64_t LogCommitter::journal_bytes_max() const {
   return commit_.durable_end() == state_.loaded.closed_end ? 0 : journal_append_bytes_max;
 }
 
-// For the kept batches, which reach the log's end.
-JournalEntry LogCommitter::plan_entry() const {
+// For the kept and the staged batches, which reach the log's end.
+LogCommitter::SentEntry LogCommitter::send_entry() {
+  keep_staged();
+  const Pieces pieces = std::exchange(kept_, {});
+  std::vector<Slice> batches;
+  batches.reserve(pieces.list.size());
+  for (const Staged& piece : pieces.list) batches.push_back(piece.chunk.part(piece.start, piece.length));
   const Segment& active = *state_.segments.back();
   const auto epoch = state_.admission.epochs().latest();
-  return {.partition = {},
-          .segment = active.base,
-          .position = static_cast<std::uint32_t>(active.size - kept_.bytes),
-          .leader_epoch = epoch.has_value() ? epoch->epoch : no_epoch,
-          .end = state_.end()};
+  const JournalEntry entry{.partition = {},
+                           .segment = active.base,
+                           .position = static_cast<std::uint32_t>(active.size - pieces.bytes),
+                           .leader_epoch = epoch.has_value() ? epoch->epoch : no_epoch,
+                           .end = state_.end()};
+  HW_CHECK(active.written + staged_.bytes == active.size);
+  return {.segment = active.base,
+          .position = entry.position,
+          .end_position = active.size,
+          .sent_at = reactor_.now(),
+          .outcome = journal_->append(entry, std::move(batches))};
 }
 
-io::Task<void> LogCommitter::commit_to_journal(JournalEntry entry) {
-  Segment& active = *state_.segments.back();
-  HW_CHECK(entry.segment == active.base && entry.position + kept_.bytes == active.written);
-  std::vector<Slice> batches;
-  batches.reserve(kept_.list.size());
-  for (const Staged& piece : kept_.list) batches.push_back(piece.chunk.part(piece.start, piece.length));
-  kept_ = {};
-  const Segment::Pin pin(active);
-  const std::uint64_t end_position = active.written;
+io::Task<void> LogCommitter::await_entry(SentEntry entry) {
+  // The log may have rolled during the write, but the segment stays until its successor has a file.
+  Segment& segment = *state_.segment_at(entry.segment);
+  const Segment::Pin pin(segment);
   const DiskActivity::Operation operation(state_.disk, DiskActivity::Operation::Kind::sync);
-  const Instant started = reactor_.now();
-  auto appended = journal_->append(entry, std::move(batches));
   start_write_ahead();
-  const JournalOutcome outcome = co_await std::move(appended);
+  const JournalOutcome outcome = co_await std::move(entry.outcome);
   if (outcome != JournalOutcome::durable) {
     commit_.end_step();
     if (outcome == JournalOutcome::failed) failures_.fence(journal_->journal().failure());
     co_return;
   }
-  state_.counters.sync_latency.record(reactor_.now() - started);
-  if (state_.disk.budget != nullptr) state_.disk.budget->sync_times().record(started, reactor_.now());
-  commit_.on_journaled();
+  if (!commit_.on_journaled()) co_return;
+  state_.counters.sync_latency.record(reactor_.now() - entry.sent_at);
+  if (state_.disk.budget != nullptr) state_.disk.budget->sync_times().record(entry.sent_at, reactor_.now());
   note_durable();
-  write_back(active, entry.position, end_position);
+  write_back(segment, entry.position, entry.end_position);
 }
 
 // Journalled bytes go to the segment's blocks step by step, each just after a block of the journal. Left to the

@@ -1,12 +1,16 @@
 #include <doctest/doctest.h>
 #include <fmt/format.h>
 
+#include <array>
 #include <cstdint>
 #include <deque>
 #include <memory>
+#include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
+#include "broker/engine/log/journal/journal_scan.h"
 #include "broker/engine/log/storage/test_store.h"
 
 namespace highwater::engine {
@@ -25,8 +29,9 @@ io::Task<void> commit_one(StoreProgram& p, std::size_t size = 300) {
 }
 
 // Leaves offset 0 synced in the segment, and offset 1 in the journal.
-io::Task<void> open_with_journal(StoreProgram& p, Duration age_max = Duration::from_seconds(60)) {
-  const JournalOptions options{.bytes = 16 << 20, .age_max = age_max};
+io::Task<void> open_with_journal(StoreProgram& p, Duration age_max = Duration::from_seconds(60),
+                                 std::uint64_t bytes = 16 << 20) {
+  const JournalOptions options{.bytes = bytes, .age_max = age_max};
   p.shared.journals.try_emplace("", p.reactor, Logger(p.errors, "test"), "", options);
   p.store.use_journal({});
   auto opened = co_await p.store.open(unclean(0));
@@ -86,6 +91,124 @@ TEST_CASE("a write that finds no space while the journal syncs is taken back, an
     CHECK(p.listener.rolled_back == 4);
     CHECK(p.store.end() == 4);
     CHECK(p.store.durable_end() == 4);
+  });
+}
+
+// Where a replay would end the log. Nothing if it would leave the log alone.
+std::optional<Offset> replayed_end(StoreProgram& p) {
+  std::array<JournalFile, 2> files;
+  for (std::size_t number = 0; number < files.size(); ++number) {
+    const std::string path = fmt::format("/{}/{}", journal_directory_name, journal_file_name(0, number));
+    files[number] = {path, Slice::copy_of(as_bytes(p.disk.content(path).value()))};
+  }
+  const JournalScan scan = scan_journal(files).value();
+  REQUIRE_FALSE(scan.unknown_loss.has_value());
+  if (scan.logs.empty()) return std::nullopt;
+  return scan.logs.begin()->second.back().entry.end;
+}
+
+// Appends offset 2, whose entry reaches the disk while its write to the segment is slow.
+io::Task<void> outrun_the_write(StoreProgram& p) {
+  co_await open_with_journal(p);
+  const Duration usual = std::exchange(p.disk.conditions().write_max, Duration::from_seconds(10));
+  p.append(1);
+  co_await pass_ms(p, 1);
+  p.disk.conditions().write_max = usual;
+  co_await pass_ms(p, 20);
+  REQUIRE(replayed_end(p) == 3);
+  REQUIRE(p.store.written_end() == 2);
+}
+
+TEST_CASE("the journal's block leaves before the write to the segment, and the acknowledgement waits for both") {
+  run_in_one_segment([](StoreProgram& p) -> io::Task<void> {
+    co_await outrun_the_write(p);
+    CHECK(p.store.durable_end() == 2);
+    const std::uint64_t syncs = p.counters.syncs;
+    const auto flushed = co_await p.store.flush();
+    CHECK(flushed.has_value());
+    CHECK(p.store.written_end() == 3);
+    CHECK(p.counters.syncs == syncs);
+  });
+}
+
+TEST_CASE("a durable entry whose write fails with an I/O error is not acknowledged, and fences the log") {
+  run_in_one_segment([](StoreProgram& p) -> io::Task<void> {
+    co_await outrun_the_write(p);
+    p.disk.conditions().errors_under = "/log";
+    p.disk.conditions().write_error_ppm = 1'000'000;
+    const auto flushed = co_await p.store.flush();
+    CHECK(flushed.error() == StoreError::fenced);
+    CHECK(p.store.durable_end() == 2);
+    CHECK(p.listener.rolled_back == no_offset);
+  });
+}
+
+TEST_CASE("a rollback is reported only when the release of its entry is durable") {
+  run_in_one_segment([](StoreProgram& p) -> io::Task<void> {
+    co_await outrun_the_write(p);
+    p.disk.conditions().full_under = "/log";
+    p.disk.conditions().syncs_hang_under = fmt::format("/{}", journal_directory_name);
+    co_await pass_ms(p, 11'000);
+    CHECK(p.counters.no_space == 1);
+    CHECK(p.listener.rolled_back == no_offset);
+    CHECK_FALSE(p.store.ready());
+    p.disk.conditions().syncs_hang_under.clear();
+    co_await pass_ms(p, 100);
+    CHECK(p.listener.rolled_back == 2);
+    CHECK_FALSE(replayed_end(p).has_value());
+  });
+}
+
+TEST_CASE("a rollback whose release fails is not reported, since a replay may bring the records back") {
+  run_in_one_segment([](StoreProgram& p) -> io::Task<void> {
+    co_await outrun_the_write(p);
+    p.disk.conditions().full_under = "/log";
+    p.disk.conditions().errors_under = fmt::format("/{}", journal_directory_name);
+    p.disk.conditions().write_error_ppm = 1'000'000;
+    const auto flushed = co_await p.store.flush();
+    CHECK(flushed.error() == StoreError::fenced);
+    CHECK(p.listener.rolled_back == no_offset);
+  });
+}
+
+TEST_CASE("on a full disk, a rollback leaves no entry, however little room the journal has for the release") {
+  static int earlier = 0;
+  for (earlier = 0; earlier < 14; ++earlier) {
+    CAPTURE(earlier);
+    run_in_one_segment([](StoreProgram& p) -> io::Task<void> {
+      co_await open_with_journal(p, Duration::from_seconds(60), 64 << 10);
+      for (int i = 0; i < earlier; ++i) co_await commit_one(p);
+      p.disk.conditions().full_under = "/";
+      std::uint64_t blocks = 0;
+      for (int attempt = 0; attempt < 3; ++attempt) {
+        blocks = journal_of(p).counters().blocks;
+        p.append(1);
+        const auto flushed = co_await p.store.flush();
+        REQUIRE(flushed.error() == StoreError::rolled_back);
+        CHECK_FALSE(replayed_end(p).has_value());
+      }
+      CHECK(journal_of(p).counters().blocks == blocks);
+
+      p.disk.conditions().full_under.clear();
+      co_await pass_ms(p, 2000);
+      for (int i = 0; i < 2; ++i) co_await commit_one(p);
+      CHECK(replayed_end(p) == earlier + 4);
+    });
+  }
+}
+
+TEST_CASE("a log that rolls during a write with an entry syncs the old segment before the new one exists") {
+  run_in_one_segment([](StoreProgram& p) -> io::Task<void> {
+    co_await outrun_the_write(p);
+    p.store.begin_roll();
+    p.disk.conditions().syncs_hang_under = "/log";
+    const auto flushed = co_await p.store.flush();
+    CHECK(flushed.has_value());
+    CHECK_FALSE(p.disk.content("/log/00000000000000000003.log").has_value());
+    p.disk.conditions().syncs_hang_under.clear();
+    co_await pass_ms(p, 1000);
+    CHECK(p.disk.content("/log/00000000000000000003.log").has_value());
+    CHECK(p.store.segments().synced_end() == 3);
   });
 }
 
