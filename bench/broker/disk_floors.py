@@ -10,15 +10,20 @@ from contextlib import contextmanager, suppress
 HUGE_PAGE_BYTES, SMALL_BYTES, FILE_BYTES_MAX = 2 << 20, 8 << 10, 2 << 30
 
 
+def huge_pages(size: int) -> mmap.mmap:
+    """At least so many random bytes, which a disk gets in few pieces."""
+    pages = mmap.mmap(-1, -(-size // HUGE_PAGE_BYTES) * HUGE_PAGE_BYTES, flags=mmap.MAP_PRIVATE)
+    with suppress(OSError):  # a kernel without huge pages
+        pages.madvise(mmap.MADV_HUGEPAGE)
+    pages.write(os.urandom(len(pages)))
+    return pages
+
+
 @contextmanager
 def direct_file(folder: str) -> Iterator[tuple[int, mmap.mmap]]:
     """The descriptor of an empty file, and an aligned buffer."""
     path = os.path.join(folder, "direct-rate")
-    with (mmap.mmap(-1, HUGE_PAGE_BYTES, flags=mmap.MAP_PRIVATE) as block,
-          open(os.open(path, os.O_RDWR | os.O_CREAT | os.O_DIRECT), "r+b", buffering=0) as file):
-        with suppress(OSError):  # a kernel without huge pages
-            block.madvise(mmap.MADV_HUGEPAGE)
-        block.write(os.urandom(HUGE_PAGE_BYTES))
+    with huge_pages(HUGE_PAGE_BYTES) as block, open(os.open(path, os.O_RDWR | os.O_CREAT | os.O_DIRECT), "r+b", buffering=0) as file:
         yield file.fileno(), block
     os.unlink(path)
 

@@ -1,10 +1,9 @@
 """A load's durable writes without a broker or sockets: what the disk and its file system allow for them.
 
 Segments roll and expire as the load's do. Large writes go to each segment through the page cache, followed by a sync. Small ones go
-to the segments too, and become durable together by one direct write to a journal."""
+to the segments too, and become durable together by one direct write to a journal, during which the next ones are copied."""
 
 import ctypes
-import mmap
 import os
 import shutil
 import tempfile
@@ -12,6 +11,8 @@ import time
 from collections import deque
 from concurrent.futures import Executor, ThreadPoolExecutor
 from dataclasses import dataclass
+
+from bench.broker.disk_floors import huge_pages
 
 LARGE_WRITE_BYTES, WRITE_BACK_BYTES, JOURNAL_BYTES, BLOCK_BYTES = 128 << 10, 256 << 10, 64 << 20, 4096
 SYNC_FILE_RANGE_WRITE = 2
@@ -60,14 +61,18 @@ def sync_each_write(log: Log, data: bytes, end: float) -> None:
 
 
 def write_through_journal(logs: list[Log], data: bytes, end: float, journal: int, writer: Executor) -> None:
-    with mmap.mmap(-1, -(-len(logs) * len(data) // BLOCK_BYTES) * BLOCK_BYTES) as block:
-        block.write(data * len(logs))
-        position = 0
+    size = -(-len(logs) * len(data) // BLOCK_BYTES) * BLOCK_BYTES
+    with huge_pages(size) as pages, memoryview(pages)[:size] as block, ThreadPoolExecutor(1) as disk:
+        position, earlier = 0, None
         while time.monotonic() < end:
+            position = position if position + size <= JOURNAL_BYTES else 0
+            sent = disk.submit(os.pwritev, journal, [block], position, os.RWF_DSYNC)
+            position += size
             for log in logs:
                 log.append(data)
-            position = position if position + len(block) <= JOURNAL_BYTES else 0
-            position += os.pwritev(journal, [block], position, os.RWF_DSYNC)
+            if earlier:
+                earlier.result()
+            earlier = sent
             for log in logs:
                 if log.size % WRITE_BACK_BYTES < len(data):
                     writer.submit(LIBC.sync_file_range, log.file, ctypes.c_int64(0), ctypes.c_int64(0), SYNC_FILE_RANGE_WRITE)

@@ -107,6 +107,7 @@ class Clusters:
             client.flood(PATIENCE, records=4 * partitions + 1000)  # the first write to a log creates files
             write_back(disks)
         wait_until_idle(idle)
+        self.run.touch_memory()
         offsets, before = high_watermarks(cluster, topic), [disk.counts() for disk in disks]
         found = observe(partial(client.flood, seconds), cluster.broker_pids(), idle)
         check_growth(cluster, topic, offsets, found["count"])

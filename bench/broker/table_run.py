@@ -20,7 +20,7 @@ from typing import Any, TypeVar
 from bench.broker.apache_settings import FEWER_THREADS, FLUSHES
 from bench.broker.brokers import JIT_SHARE_MAX
 from bench.broker.chart import Rates
-from bench.broker.windows import RUNS_MIN, Window, disturbances
+from bench.broker.windows import RUNS_MIN, Window, disturbances, touch_memory
 from tests.harness import servers
 
 SMOKE_SECONDS, WINDOW_SECONDS = 0.3, 2
@@ -81,6 +81,11 @@ class Run:
     def seconds(self, full: float) -> float:
         """Short in a smoke run."""
         return min(full, SMOKE_SECONDS) if self.smoke else full
+
+    def touch_memory(self) -> None:
+        """Call it just before each run."""
+        if not self.smoke:
+            touch_memory()
 
     def available(self, *systems: System) -> list[System]:
         selected = (one for one in systems if one.name in (self.options.systems or SYSTEM_NAMES))

@@ -1,6 +1,7 @@
 """A window is one timed run of a load. This records what else the machine did meanwhile, and turns several windows into a cell of a table."""
 
 import glob
+import mmap
 import os
 import statistics
 import time
@@ -21,6 +22,7 @@ DISTURBANCES = {"steal": ("steal", 0.02), "JIT": ("jit", JIT_SHARE_MAX), "other 
                 "cache misses": ("misses", 0.01)}
 SETTLE_SECONDS, SETTLE_SECONDS_MAX, SETTLED_CPUS = 0.05, 1, 0.2
 TICKS_PER_SECOND = os.sysconf("SC_CLK_TCK")
+TOUCHED_BYTES = 1536 << 20  # about what a run adds to the page cache
 KERNEL_THREADS = 2  # their parent
 RUNS_MIN, NOISY = 3, "†"
 
@@ -63,6 +65,13 @@ def wait_until_idle(pids: list[int]) -> None:
         time.sleep(SETTLE_SECONDS)
         if cpu_seconds(pids) - before < SETTLED_CPUS * SETTLE_SECONDS:
             return
+
+
+def touch_memory() -> None:
+    """A hypervisor may supply a page only at its first use, and take it back when it has been free for a while. That can take longer than
+    a run's writes. The pages that are freed here are the next that the kernel gives to the page cache."""
+    size = min(TOUCHED_BYTES, os.sysconf("SC_AVPHYS_PAGES") * mmap.PAGESIZE // 2)
+    mmap.mmap(-1, size, flags=mmap.MAP_PRIVATE | mmap.MAP_POPULATE).close()
 
 
 def observe(load: Callable[[], Window], pids: Sequence[int], idle_pids: Sequence[int] = ()) -> Window:

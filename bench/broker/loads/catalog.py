@@ -45,7 +45,7 @@ class Load:
     has_crowd: bool = False
     warms: bool = True  # a JVM's warm-up includes it
     is_last: bool = False  # it leaves so many partitions that other loads would pay for them
-    durable_loop: DurableLoop | None = None  # for the system `bare-loop`
+    durable_loop: DurableLoop | None = None  # for the floor, which is the system `bare-loop`
     has_bare_replicas: bool = False  # likewise
 
 
@@ -90,7 +90,7 @@ def e2e_latency(name: str) -> Load:
 
 def compressed(codec: str) -> Load:
     return Load(codec, f"4 connections send {codec} batches of 70 KiB to 6 partitions, beside a neighbour with 100 records/s. "
-                "Sizes are before compression, and the bare loop writes the uncompressed bytes",
+                "Sizes are before compression, and the floor writes the uncompressed bytes",
                 partial(produce, records=70, in_flight=5, partitions=6, connections=4, codec=codec, has_neighbour=True), RAW_FIRST,
                 (*RATE, "beside_p50_ms", "beside_p99_ms"), 20, durable_loop=loop_for(6, 4 * 5 * 70))
 

@@ -51,7 +51,7 @@ def compilers_preferred(pids: Sequence[int]) -> Iterator[None]:
 class Section:
     def __init__(self, run: Run, testbed: Testbed, loads: Sequence[Load]) -> None:
         self.run, self.testbed = run, testbed
-        self.bare_loop = System("bare-loop", "bare loop", run.highwater.binaries, is_variant=True)
+        self.bare_loop = System("bare-loop", "floor", run.highwater.binaries, is_variant=True)
         selected = [load for load in loads if load.name in run.loads] if run.loads else [load for load in loads if load.table] or loads
         self.cases = [(load, client) for load in selected for client in self.clients(load)]
         self.found: dict[tuple[Load, str], Runs] = {}
@@ -67,7 +67,8 @@ class Section:
         if run.options.systems:
             has_loop = load.durable_loop or load.has_bare_replicas
             return run.available(APACHE, APACHE_FEWER_THREADS, run.page_cache, APACHE_FLUSHING, run.highwater, *run.earlier, *[self.bare_loop] * bool(has_loop))
-        return run.available(APACHE, *[run.page_cache, APACHE_FLUSHING] * (load.table != READS), run.highwater, *run.earlier)
+        return run.available(APACHE, *[run.page_cache, APACHE_FLUSHING] * (load.table != READS), run.highwater, *run.earlier,
+                             *[self.bare_loop] * (load.durable_loop is not None))
 
     def warm_apache(self) -> None:
         """And the Java clients, on the loads that are still to come. The time should suffice for several passes."""
@@ -93,7 +94,9 @@ class Section:
     def turn(self, load: Load, client: str, seconds: float, system: System) -> Figures:
         if system is not self.bare_loop:
             self.warm(system)
-            wait_until_idle(self.testbed.pids_apart_from(None))
+        wait_until_idle(self.testbed.pids_apart_from(None))
+        self.run.touch_memory()
+        if system is not self.bare_loop:
             found = Trial(self.testbed, system, client, seconds).run(load.run)
         elif load.durable_loop:
             found = {"mb_per_s": durable_rate(load.durable_loop, self.run.folder, seconds)}
