@@ -31,7 +31,7 @@ std::string migration_failure(const Session& session, const PersistentQuery& que
   if (!session.rights().to_describe(query) || !session.rights().to_read(*query.plan))
     return "An upstream query cannot follow a change of its database.";
   if (!is_lost) return refusal;
-  return fmt::format("{} uses the column {} of {}, which the database no longer has. Replace or drop it.",
+  return fmt::format("{} uses the column {} of {}, which the database has dropped. Replace or drop it.",
                      quote_identifier(query.target->name), quote_identifier(change.column),
                      quote_identifier(change.table));
 }

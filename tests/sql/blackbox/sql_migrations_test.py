@@ -94,13 +94,13 @@ class Names(PostgresMigrationsTest):
         self.migrate("ALTER TABLE orders DROP born")
         self.assertIn("has changed or dropped BORN of ORDERS", pushing.communicate(timeout=PATIENCE)[0])
         self.assert_fails("SELECT born FROM orders", "BORN")
-        self.assert_fails("SELECT * FROM births", "which the database no longer has")
+        self.assert_fails("SELECT * FROM births", "which the database has dropped")
         self.server.stop()
         self.run_script("ALTER TABLE orders RENAME price TO cost; UPDATE orders SET cost = 7")
         self.start(self.settings)
         self.connect()
         self.migrate("SELECT 1", price="cost")
-        self.assert_fails("SELECT * FROM births", "which the database no longer has")
+        self.assert_fails("SELECT * FROM births", "which the database has dropped")
         self.run_script("DROP TABLE orders")
         for name in "orders", "highest":
             self.assert_fails(f"SELECT * FROM {name}", "is gone")
@@ -116,7 +116,7 @@ class Types(PostgresMigrationsTest):
         self.migrate("ALTER TABLE orders ALTER id TYPE bigint; INSERT INTO orders (id, shop) VALUES (3000000000, 'a')")
         self.migrate("ALTER TABLE orders ALTER code TYPE int USING code::int")
         self.run_script("ALTER TABLE orders ADD next int; UPDATE orders SET next = 2 * code; ALTER TABLE orders DROP code; ALTER TABLE orders RENAME next TO code")
-        self.assert_fails("SELECT * FROM codes", "which the database no longer has")
+        self.assert_fails("SELECT * FROM codes", "which the database has dropped")
         self.ours.query("CREATE OR REPLACE MATERIALIZED VIEW codes AS SELECT id, code FROM orders")
         self.migrate("SELECT 1")
         self.migrate("ALTER TABLE orders DROP CONSTRAINT orders_pkey, ADD PRIMARY KEY (shop, id); INSERT INTO orders (id, shop) VALUES (1, 'z')")
@@ -143,13 +143,17 @@ class OfMariaDb(MigrationsTest):
         self.migrate("ALTER TABLE orders ADD paid int DEFAULT 1 AFTER id")
         self.migrate("ALTER TABLE orders CHANGE city town varchar(30); UPDATE orders SET town = 'Bern' WHERE id = 2", city="town")
         self.migrate("ALTER TABLE orders MODIFY code int")
+        self.migrate("CREATE TABLE _orders_gho LIKE orders; ALTER TABLE _orders_gho CHANGE town shop varchar(30), CHANGE shop town varchar(20);"
+                     "INSERT INTO _orders_gho SELECT * FROM orders; RENAME TABLE orders TO _orders_del, _orders_gho TO orders", city="shop", shop="town")
         self.migrate("ALTER TABLE orders ADD seen datetime(3)")
         self.ours.query("CREATE MATERIALIZED VIEW latest AS SELECT MAX(seen) AS seen FROM orders; CREATE MATERIALIZED VIEW again AS SELECT * FROM latest")
         self.views["again"] = "SELECT MAX(seen) FROM orders"
         self.migrate("ALTER TABLE orders MODIFY seen datetime(6); UPDATE orders SET seen = '2026-01-31 10:00:07.252567'")
         del self.views["births"]
         self.migrate("ALTER TABLE orders DROP born")
-        self.assert_fails("SELECT * FROM births", "which the database no longer has")
+        self.assert_fails("SELECT * FROM births", "which the database has dropped")
+        self.run_script("DELETE FROM orders WHERE id = 1; ALTER TABLE orders DROP PRIMARY KEY, DROP id, ADD id int NOT NULL AUTO_INCREMENT PRIMARY KEY FIRST")
+        self.assertCountEqual(self.ours.query("SELECT id, code FROM orders"), self.rows_of("SELECT id, code FROM orders"))
 
 
 if __name__ == "__main__":

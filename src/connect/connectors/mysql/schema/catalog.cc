@@ -61,6 +61,8 @@ class Interpreter {
 
  private:
   using Entry = Catalog::Entry;
+  using OriginPtr = std::shared_ptr<const Catalog::Origin>;
+  using FormerNames = std::map<std::string, std::string>;
 
   bool readable() const { return tokens_.error().empty(); }
 
@@ -94,7 +96,7 @@ class Interpreter {
     return found == catalog_.database_charsets_.end() ? server_charset() : found->second;
   }
 
-  void follow_ids(const Table& table, const std::map<std::string, std::string>& former_names) {
+  void follow_ids(const Table& table, const FormerNames& former_names) {
     std::vector<cdc::ColumnIds::Successor> columns;
     for (const Column& column : table.columns) {
       const auto former = former_names.find(column.name);
@@ -109,11 +111,40 @@ class Interpreter {
     known = std::make_shared<const cdc::ColumnIds>(std::move(ids));
   }
 
+  static OriginPtr origin_after(const Entry& old, const Table& changed, const FormerNames& renamed) {
+    Catalog::Origin origin{old.origin ? old.origin->table : old.table, {}};
+    for (const Column& column : changed.columns) {
+      const std::string& former = renamed.contains(column.name) ? renamed.at(column.name) : column.name;
+      origin.names[column.name] =
+          old.origin && old.origin->names.contains(former) ? old.origin->names.at(former) : former;
+    }
+    return std::make_shared<const Catalog::Origin>(std::move(origin));
+  }
+
+  // A tool for online changes alters a copy, which then takes the table's name. Its columns continue the table's.
+  bool began_as_copy_of(const Catalog::Origin& origin, const TableId& id) const {
+    const auto found = catalog_.column_ids_.find(lookup_id(server_, id));
+    if (found == catalog_.column_ids_.end()) return false;
+    std::set<std::string_view> last, first;
+    for (const cdc::ColumnIds::Column& column : found->second->columns())
+      if (!column.name.empty()) last.insert(column.name);
+    for (const Column& column : origin.table->columns) first.insert(column.name);
+    return first == last;
+  }
+
   void store(TableChange::Kind kind, Table table, std::optional<TableId> previous_id = {},
-             const std::map<std::string, std::string>& former_names = {}) {
+             FormerNames former_names = {}, OriginPtr origin = {}) {
+    if (previous_id) {
+      former_names = origin && began_as_copy_of(*origin, table.id) ? origin->names : FormerNames();
+      origin.reset();
+    }
+    const auto is_other_column = [&](const std::string& name) {
+      return former_names.contains(name) && former_names.at(name) != name;
+    };
+    effect_.changes_key = effect_.changes_key || std::ranges::any_of(table.key, is_other_column);
     follow_ids(table, former_names);
     auto stored = std::make_shared<const Table>(std::move(table));
-    catalog_.entries_[lookup_id(server_, stored->id)] = {stored->id, stored};
+    catalog_.entries_[lookup_id(server_, stored->id)] = {stored->id, stored, "", std::move(origin)};
     effect_.changes.push_back({kind, stored->id, std::move(previous_id), stored});
   }
 
@@ -350,8 +381,9 @@ class Interpreter {
     effect_.changes_values = changes_values(old && old->table ? *old->table : Table(), edit);
     effect_.adds_columns = std::ranges::any_of(edit.definitions, [](const auto& one) { return one.replaces.empty(); });
     if (old && !new_id) effect_.altered = old->table;
-    const auto renamed = effect_.altered ? former_names(*effect_.altered, edit) : std::map<std::string, std::string>();
+    const FormerNames renamed = old && old->table ? former_names(*old->table, edit) : FormerNames();
     Result<Table> table = edited(id, std::move(edit), syntax_error);
+    const OriginPtr origin = table ? origin_after(*old, *table, renamed) : nullptr;
     if (table) {
       effect_.drops_columns = std::ranges::any_of(
           old->table->columns, [&](const Column& column) { return !table->find(column.name).has_value(); });
@@ -362,7 +394,7 @@ class Interpreter {
     if (!table) lose(id, table.error().text);
     if (new_id) forget(id);
     if (table) {
-      store(TableChange::Kind::alter, std::move(*table), new_id ? std::optional(id) : std::nullopt, renamed);
+      store(TableChange::Kind::alter, std::move(*table), new_id ? std::optional(id) : std::nullopt, renamed, origin);
     } else if (new_id) {
       lose(*new_id, table.error().text);
     }
@@ -392,7 +424,7 @@ class Interpreter {
     if (!old.table) return lose(to, old.cause);
     Table renamed = *old.table;
     renamed.id = to;
-    store(TableChange::Kind::alter, std::move(renamed), old.id);
+    store(TableChange::Kind::alter, std::move(renamed), old.id, {}, old.origin);
   }
 
   Catalog& catalog_;

@@ -159,10 +159,16 @@ class Catalog {
 
  private:
   friend class Interpreter;
+  // A table as it was when it got its name.
+  struct Origin {
+    std::shared_ptr<const Table> table;
+    std::map<std::string, std::string> names;  // there, by the present names; empty for a later column
+  };
   struct Entry {
     TableId id = {};
     std::shared_ptr<const Table> table = {};  // null: unknown
     std::string cause = {};
+    std::shared_ptr<const Origin> origin = {};  // null until the table is altered
   };
 
   Server server_;

@@ -42,6 +42,30 @@ struct MariaDb : MySql {
   MariaDb() { catalog = Catalog({.mariadb = true, .version = 101106}); }
 };
 
+TEST_CASE_FIXTURE(MySql, "columns keep their ids through an online change, as they do through ALTER TABLE") {
+  const std::string columns = "(id INT PRIMARY KEY, price INT, next INT)";
+  std::string copy = "LIKE t";
+  SUBCASE("gh-ost") {}
+  SUBCASE("pt-online-schema-change") { copy = columns; }
+  apply("CREATE TABLE t " + columns);
+  apply("CREATE TABLE _t_new " + copy);
+  apply("ALTER TABLE _t_new CHANGE price old INT, CHANGE next price INT");
+  apply("ALTER TABLE _t_new ADD next INT");
+  CHECK(!apply("RENAME TABLE t TO _t_old, _t_new TO t").changes_key);
+  const cdc::OtherIds expected{{"old", "price"}, {"price", "next"}, {"next", "next#2"}};
+  CHECK(catalog.other_ids(*catalog.find({"d", "t"})) == expected);
+  apply("ALTER TABLE t CHANGE old price INT, CHANGE price old INT");
+  apply("RENAME TABLE t TO u, u TO t");
+  CHECK(catalog.other_ids(*catalog.find({"d", "t"})) == cdc::OtherIds{{"old", "next"}, {"next", "next#2"}});
+}
+
+TEST_CASE_FIXTURE(MySql, "a new column with the name of the key changes the key") {
+  apply("CREATE TABLE t (id INT PRIMARY KEY, n INT)");
+  CHECK(!apply("ALTER TABLE t MODIFY id BIGINT").changes_key);
+  CHECK(apply("ALTER TABLE t DROP PRIMARY KEY, DROP id, ADD id BIGINT NOT NULL AUTO_INCREMENT PRIMARY KEY FIRST")
+            .changes_key);
+}
+
 TEST_CASE_FIXTURE(MySql, "a type has the server's meaning and Debezium's name") {
   struct Case {
     std::string written;
