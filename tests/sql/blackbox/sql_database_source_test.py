@@ -118,6 +118,7 @@ class OfPostgres(SourceTest):
             self.assertIn(f"Removed {removed}", message)
         self.assert_nothing_is_left("shop")
         self.assertEqual(self.database.run(LEFT_IN_POSTGRES), "")
+        self.assertNotIn("stays in PostgreSQL", self.worker.output)
         self.ours.query("DROP SOURCE IF EXISTS shop")
         self.database.run("ALTER TABLE orders DROP city; DELETE FROM orders WHERE id = 1")
         script = f"CREATE SOURCE shop FROM POSTGRES '{self.uri}' FOR TABLES (orders); CREATE VIEW cheap AS SELECT * FROM shop.orders;"

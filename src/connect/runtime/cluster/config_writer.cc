@@ -149,11 +149,17 @@ ApiResult<> ConfigWriter::remove(const std::string& name) {
     return on_success(write(removal_records(name, state)), [&] {
       static_cast<void>(environment_.statuses.reset_topics(name));
       static_cast<void>(environment_.statuses.withdraw_signals(name));
+      if (&state == without_slot_.get()) return without_slot_.reset();
       if (const std::string note = deletion_note(environment_, name, state.config); !note.empty())
         Logger(environment_.log, "org.apache.kafka.connect.runtime.Worker")
             .warn("Deleted connector {}. {}", name, note);
     });
   });
+}
+
+void ConfigWriter::note_dropped_slot(ConnectorPtr state) {
+  const std::lock_guard lock(mutex_);
+  without_slot_ = std::move(state);
 }
 
 ApiResult<> ConfigWriter::set_target(const std::string& name, TargetState target) {

@@ -57,6 +57,8 @@ class ConfigWriter {
   // Validates first.
   ApiResult<Outcome> put(const Change& change);
   ApiResult<> remove(const std::string& name);
+  // remove() then does not warn of the slot, unless the connector has changed since.
+  void note_dropped_slot(ConnectorPtr state);
   ApiResult<> set_target(const std::string& name, TargetState target);
   // Pauses a running connector with a cause. An empty cause resumes one that was paused so. Does nothing if the
   // connector has changed since `seen`.
@@ -91,6 +93,7 @@ class ConfigWriter {
 
   const TaskEnvironment& environment_;
   std::mutex mutex_;
+  ConnectorPtr without_slot_;
 };
 
 }  // namespace highwater::connect

@@ -79,6 +79,7 @@ Reply delete_slot(Api& api, const Request& request) {
   const CheckContext context(parsed, database_limit);
   const auto removal = postgres_source::remove_slot(parsed.own, context);
   if (!removal) return database_error(parsed, context, removal.error());
+  api.worker().writer().note_dropped_slot(state);
   return ok(Json::object({{"slot", removal->slot},
                           {"publication", removal->publication},
                           {"kept_publication", removal->kept_publication}}));
