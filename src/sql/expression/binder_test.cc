@@ -56,6 +56,7 @@ TEST_CASE("functions compute their documented results") {
   check_outcomes({
       {"ARRAY[LEN('a😀'), INSTR('😀ab ab', 'ab', -1, 2), FIELD('y', 'x', 'y')]", "[3, 3, 2]"},
       {"SUBSTRING('é😀z', 2, 2) + LPAD('x', 4, 'äb')", "😀äbäx"},
+      {"UCASE('ﬁnŉ')", "FINʼN"},
       {"UCASE('straße') + LCASE(' ΟΔΟΣ') + INITCAP(' éTÉ x')", "STRASSE οδος Été X"},
       {"MASK_KEEP_RIGHT('Ab-1234', 2) + MASK_LEFT('Äb1b', 3, '*', NULL, '#', NULL)", "Xx-nn34*b#b"},
       {"REPLACE('ab', '', '-')", "-a-b-"},

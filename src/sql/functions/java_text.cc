@@ -1,29 +1,22 @@
 #include "sql/functions/java_text.h"
 
-#include <clocale>
-#include <cstring>
-#include <cwctype>
+#include <absl/strings/ascii.h>
+#include <unicase.h>
+#include <unictype.h>
 
+#include <cstring>
+
+#include "common/foundation/base/unicode.h"
 #include "common/foundation/base/utf8.h"
 
 namespace highwater::sql {
 namespace {
-
-locale_t unicode_locale() {
-  static locale_t locale = [] {
-    locale_t unicode = ::newlocale(LC_CTYPE_MASK, "C.UTF-8", nullptr);
-    return unicode != nullptr ? unicode : ::newlocale(LC_CTYPE_MASK, "C", nullptr);
-  }();
-  return locale;
-}
 
 bool is_ascii(std::string_view text) {
   unsigned char bits = 0;
   for (const char byte : text) bits |= static_cast<unsigned char>(byte);
   return bits < 0x80;
 }
-
-bool is_cased(std::uint32_t point) { return classify_character(point) <= CharacterClass::lower; }
 
 }  // namespace
 
@@ -62,48 +55,23 @@ std::string utf16_substring(std::string_view text, std::size_t begin, std::size_
 }
 
 CharacterClass classify_character(std::uint32_t point) {
-  if (::iswupper_l(point, unicode_locale()) != 0) return CharacterClass::upper;
-  if (::iswlower_l(point, unicode_locale()) != 0) return CharacterClass::lower;
+  if (uc_is_upper(point)) return CharacterClass::upper;
+  if (uc_is_lower(point)) return CharacterClass::lower;
   return point >= '0' && point <= '9' ? CharacterClass::digit : CharacterClass::other;
 }
 
-bool is_letter_or_digit(std::uint32_t point) { return ::iswalnum_l(point, unicode_locale()) != 0; }
+bool is_letter_or_digit(std::uint32_t point) { return uc_is_alnum(point); }
 
 std::uint32_t in_case(std::uint32_t point, LetterCase wanted) {
-  return wanted == LetterCase::upper ? ::towupper_l(point, unicode_locale()) : ::towlower_l(point, unicode_locale());
+  return wanted == LetterCase::upper ? uc_toupper(point) : uc_tolower(point);
 }
 
 std::string unicode_upper(std::string_view text) {
-  std::string out;
-  while (!text.empty()) {
-    const std::uint32_t point = take_code_point(text);
-    if (point < 0x80) {
-      out += static_cast<char>(point >= 'a' && point <= 'z' ? point - 32 : point);
-    } else if (point == U'ß') {
-      out += "SS";
-    } else {
-      append_utf8(out, ::towupper_l(point, unicode_locale()));
-    }
-  }
-  return out;
+  return is_ascii(text) ? absl::AsciiStrToUpper({text.data(), text.size()}) : unicode::to_upper(text);
 }
 
 std::string unicode_lower(std::string_view text) {
-  std::string out;
-  for (std::uint32_t previous = 0; !text.empty();) {
-    const std::uint32_t point = take_code_point(text);
-    if (point < 0x80) {
-      out += static_cast<char>(point >= 'A' && point <= 'Z' ? point + 32 : point);
-    } else if (point == U'Σ' && is_cased(previous) && !is_cased(first_code_point(text).value_or(CodePoint()).value)) {
-      out += "ς";
-    } else if (point == U'İ') {
-      out += "i\u0307";
-    } else {
-      append_utf8(out, ::towlower_l(point, unicode_locale()));
-    }
-    previous = point;
-  }
-  return out;
+  return is_ascii(text) ? absl::AsciiStrToLower({text.data(), text.size()}) : unicode::to_lower(text);
 }
 
 std::size_t find_bytes(std::string_view text, std::string_view part, std::size_t from) {

@@ -1,10 +1,9 @@
 #include "sql/shell/table_text.h"
 
 #include <fmt/core.h>
+#include <uniwidth.h>
 
 #include <algorithm>
-#include <clocale>
-#include <cwchar>
 #include <ranges>
 
 #include "common/foundation/base/utf8.h"
@@ -17,20 +16,9 @@ constexpr std::size_t max_live_rows = 1000;  // more than any terminal shows
 
 // Removes the first character, and returns how many terminal columns it takes.
 std::size_t take_character(std::string_view& text) {
-  static const locale_t utf8 = newlocale(LC_CTYPE_MASK, "C.UTF-8", nullptr);
-  std::size_t size = 1;
-  int width = 1;
-  if (static_cast<unsigned char>(text.front()) >= 0x80) {
-    const locale_t previous = uselocale(utf8);
-    std::mbstate_t state{};
-    wchar_t character = 0;
-    if (const std::size_t read = std::mbrtowc(&character, text.data(), text.size(), &state); read <= text.size()) {
-      size = read;
-      width = wcwidth(character);
-    }
-    uselocale(previous);
-  }
-  text.remove_prefix(size);
+  const CodePoint point = first_code_point(text).value_or(CodePoint{.value = 0xFFFD, .bytes = 1});
+  text.remove_prefix(point.bytes);
+  const int width = point.value < 0x80 ? 1 : uc_width(point.value, "UTF-8");
   return width < 0 ? 1 : static_cast<std::size_t>(width);
 }
 
