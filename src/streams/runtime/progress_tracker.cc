@@ -96,8 +96,8 @@ void ProgressTracker::set_offsets(const std::string& application, const Result<k
   upstream.problem = offsets ? "" : "cannot be observed: " + offsets.error().text;
   if (offsets && upstream.routes.empty() && application != options_.application)
     upstream.problem =
-        "has not reported its progress: it has not started, has lost its offsets or an input, runs an earlier release, "
-        "or reads topics that this client may not describe";
+        "has not reported its progress: it has not started, has lost its offsets or an input, or "
+        "reads topics that this client may not describe";
 }
 
 void ProgressTracker::add_feeds(TopicNode& node, const std::string& application, NodeIndex& index) {

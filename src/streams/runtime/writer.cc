@@ -1,5 +1,7 @@
 #include "streams/runtime/writer.h"
 
+#include <algorithm>
+
 #include "client/internal/partitioner.h"
 #include "client/internal/settings.h"
 #include "common/foundation/base/try.h"
@@ -76,14 +78,17 @@ Result<void> Writer::produce_result(std::size_t topic, const kafka::Record& reco
     if (!delivered) return (void)record_result(std::unexpected(delivered.error()));
     const std::lock_guard lock(mutex_);
     std::int64_t& end = result_ends_[topic][delivered->partition];
-    end = std::max(end, delivered->offset + 1);
+    // A broker's answer to a repeated batch may have no offset.
+    end = delivered->offset < 0 ? max_time : std::max(end, delivered->offset + 1);
   });
 }
 
 std::optional<std::map<std::int32_t, std::int64_t>> Writer::take_ends(std::size_t topic) {
   const std::lock_guard lock(mutex_);
   std::map<std::int32_t, std::int64_t> ends = std::exchange(result_ends_[topic], {});
-  return std::exchange(sent_[topic], 0) > max_followed_records ? std::nullopt : std::optional(std::move(ends));
+  const bool has_unknown = std::ranges::any_of(ends, [](const auto& entry) { return entry.second == max_time; });
+  if (std::exchange(sent_[topic], 0) > max_followed_records || has_unknown) return std::nullopt;
+  return ends;
 }
 
 std::optional<TopicLimits> Writer::read_limits(std::size_t topic) const {
