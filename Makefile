@@ -13,7 +13,7 @@ export CCACHE_NOHASHDIR := 1
 export CTEST_OUTPUT_ON_FAILURE := 1
 export HIGHWATER_PROFILE := none
 
-.PHONY: help setup-build setup setup-lint setup-sanitizers run test demo build install lint python tidy lint-workflows dev test-links test-delays coverage asan test-parsers tsan sim planted fuzz interop-smoke test-full interop differential hostile damage-matrix memory-limit test-hosts maintenance soak test-packaged package-test image-test kubernetes-test portability-test bench bench-table deb dist image package-build docs reference golden uninstall clean
+.PHONY: help setup-build setup setup-lint setup-sanitizers run test demo build install lint python tidy lint-workflows dev test-links test-delays coverage asan test-parsers tsan sim planted fuzz interop-smoke test-full interop differential hostile damage-matrix memory-limit test-hosts maintenance soak test-packaged package-test image-test kubernetes-test portability-test bench bench-table bench-services deb dist image package-build docs reference golden uninstall clean
 
 help:
 	@awk -F ':.*## ' '/^##@ / {print separator substr($$0, 5); separator = "\n"} /^[a-z-]+:.*## / {printf "  make %-17s %s\n", $$1, $$2}' Makefile
@@ -184,6 +184,10 @@ bench: setup ## benchmark beside Apache Kafka in one run
 bench-table: setup ## print the broker's tables of docs/performance.md; OPTIONS=--help
 	@build_support/build.sh release highwater bench clients_bench >&2
 	@python3 -B -m bench.broker.table --bin build/release/bin --jars "$$(tests/harness/apache/jars.sh)" $(OPTIONS)
+
+bench-services: setup ## the CPU time of each command that lists, route, record tool, connector and view, at two sizes; OPTIONS=--help
+	@build_support/build.sh release highwater highwater-services >&2
+	@python3 -B -m bench.services $(OPTIONS)
 
 ##@ Package
 

@@ -28,14 +28,16 @@ def seconds_of(command: list[str]) -> float:
     return taken
 
 
+def apache_tool(jars: str, class_name: str) -> list[str]:
+    return ["java", "-Xmx256M", "-server", "-XX:+UseG1GC", "-XX:MaxGCPauseMillis=20", "-XX:InitiatingHeapOccupancyPercent=35", "-XX:+ExplicitGCInvokesConcurrent",
+            "-Djava.awt.headless=true", f"-Dlog4j2.configurationFile={APACHE / 'tools-log4j2.yaml'}", "-cp", f"{jars}/*", class_name]
+
+
 def commands_of(binary: str, jars: str, port: int) -> dict[str, list[str]]:
     arguments = ["--bootstrap-server", f"127.0.0.1:{port}", "--list"]
-    log4j = APACHE / "tools-log4j2.yaml"
     return {
         "Highwater": [os.path.join(os.path.dirname(os.path.abspath(binary)), "kafka-topics"), *arguments],
-        "Apache": ["java", "-Xmx256M", "-server", "-XX:+UseG1GC", "-XX:MaxGCPauseMillis=20",
-                   "-XX:InitiatingHeapOccupancyPercent=35", "-XX:+ExplicitGCInvokesConcurrent", "-Djava.awt.headless=true",
-                   f"-Dlog4j2.configurationFile={log4j}", "-cp", f"{jars}/*", "org.apache.kafka.tools.TopicCommand", *arguments],
+        "Apache": [*apache_tool(jars, "org.apache.kafka.tools.TopicCommand"), *arguments],
     }
 
 

@@ -11,7 +11,7 @@ TARGETS = set(re.findall(r"(?m)^([a-z][a-z-]*):", MAKEFILE))
 
 # A new target counts as a check until it is listed here.
 NO_CHECKS = {"help", "setup-build", "setup", "setup-lint", "setup-sanitizers", "run", "demo", "build", "install", "uninstall", "clean", "coverage",
-             "bench", "bench-table", "deb", "dist", "image", "package-build", "docs", "reference", "golden"}
+             "bench", "bench-table", "bench-services", "deb", "dist", "image", "package-build", "docs", "reference", "golden"}
 # What these run is a part of the other targets.
 PARTS = {"python": {"lint"}, "tidy": {"test", "lint"}, "test-parsers": {"asan"}, "interop-smoke": {"interop-apache"}}
 

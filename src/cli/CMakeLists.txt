@@ -35,7 +35,7 @@ highwater_module(cli/kafka/metadata_shell COLD NO_EXCEPTIONS
   DEPS toolkit/formats toolkit/framework common/machines/configs common/machines/metadata common/protocol/records LIBRARIES PkgConfig::RE2)
 highwater_module(cli/kafka/producer_perf_test NO_EXCEPTIONS DEPS toolkit/framework cli/record_io)
 highwater_module(cli/kafka/reassign_partitions ADMIN NO_EXCEPTIONS DEPS toolkit/framework toolkit/queries client/admin)
-highwater_module(cli/kafka/share_groups ADMIN NO_EXCEPTIONS DEPS toolkit/framework cli/kafka/consumer_groups client/admin)
+highwater_module(cli/kafka/share_groups ADMIN NO_EXCEPTIONS DEPS toolkit/framework cli/kafka/consumer_groups toolkit/queries client/admin)
 highwater_module(cli/kafka/streams_groups ADMIN NO_EXCEPTIONS DEPS toolkit/framework cli/kafka/consumer_groups toolkit/queries client/admin)
 highwater_module(cli/kafka/streams_application_reset ADMIN NO_EXCEPTIONS
   DEPS toolkit/framework cli/kafka/consumer_groups cli/kafka/streams_groups toolkit/queries)

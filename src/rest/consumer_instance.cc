@@ -53,6 +53,20 @@ std::unexpected<ApiError> not_assigned(const kafka::Partition& partition) {
                                                  partition.topic, partition.index));
 }
 
+// Consumer::seek() would ask the brokers for each partition alone.
+Outcome<kafka::Offsets> with_ends_looked_up(kafka::Consumer& consumer, kafka::Offsets offsets) {
+  for (const std::int64_t end : {kafka::earliest, kafka::latest}) {
+    kafka::Partitions partitions;
+    for (const auto& [partition, offset] : offsets)
+      if (offset == end) partitions.insert(partition);
+    if (partitions.empty()) continue;
+    const kafka::Result<kafka::Offsets> found = consumer.offsets_for(partitions, end);
+    if (!found) return refuse(found.error());
+    for (const auto& [partition, offset] : *found) offsets[partition] = offset;
+  }
+  return offsets;
+}
+
 std::string_view schema_header(const kafka::Received& record, serde::RecordPart part) {
   const std::string_view name = part == serde::RecordPart::key ? serde::key_schema_header : serde::value_schema_header;
   std::string_view value;
@@ -299,9 +313,17 @@ Outcome<void> ConsumerInstance::seek(const kafka::Offsets& offsets) {
   const kafka::Partitions assigned = consumer_.assignment();
   for (const auto& [partition, offset] : offsets)
     if (!assigned.contains(partition)) return not_assigned(partition);
-  for (const auto& [partition, offset] : offsets)
-    if (auto done = checked(consumer_.seek(partition, offset)); !done) return done;
-  return {};
+  HW_ASSIGN(const kafka::Offsets positions, with_ends_looked_up(consumer_, offsets));
+  // Otherwise each seek would start another fetch of all partitions.
+  kafka::Partitions running;
+  for (const auto& [partition, offset] : positions) running.insert(partition);
+  for (const kafka::Partition& partition : consumer_.paused()) running.erase(partition);
+  HW_TRY(checked(consumer_.pause(running)));
+  Outcome<void> done;
+  for (auto each = positions.begin(); done && each != positions.end(); ++each)
+    done = checked(consumer_.seek(each->first, each->second));
+  const Outcome<void> resumed = checked(consumer_.resume(running));
+  return done ? resumed : done;
 }
 
 Outcome<void> ConsumerInstance::commit(const kafka::Offsets& offsets) {

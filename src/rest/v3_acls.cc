@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "client/internal/admin.h"
 #include "common/foundation/base/try.h"
 #include "common/http/url.h"
 #include "common/protocol/api/acl.h"
@@ -181,7 +182,10 @@ Outcome<Json> delete_acls(const AdminRequest& request) {
   if (!allowed) return refuse(Code::unavailable, allowed.error().text);
   if (!*allowed) return refuse(Code::unauthorized, services::denial_message(*user, permission));
   HW_ASSIGN(const std::vector<Acl> acls, find_matching_acls(request, filter));
-  if (const auto deleted = request.admin().delete_acls(acls); !deleted) return refuse(deleted.error());
+  for (std::size_t first = 0; first < acls.size(); first += max_batch_acls) {
+    const auto batch = std::span(acls).subspan(first, std::min(max_batch_acls, acls.size() - first));
+    if (const auto deleted = kafka::delete_acl_batch(request.admin(), batch); !deleted) return refuse(deleted.error());
+  }
   return Json::object({{"data", acl_resources(request, acls)}});
 }
 
@@ -206,7 +210,7 @@ Outcome<Json> create_acl_batch(const AdminRequest& request) {
     if (!acl) return refuse(acl.error().at(fmt::format("data[{}]", acls.size())));
     acls.push_back(acl->to_acl());
   }
-  if (const auto created = request.admin().create_acls(acls); !created) return refuse(created.error());
+  if (const auto created = kafka::create_acl_batch(request.admin(), acls); !created) return refuse(created.error());
   return Json();
 }
 

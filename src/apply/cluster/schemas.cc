@@ -16,6 +16,8 @@ namespace highwater::declared {
 namespace {
 
 constexpr int max_reference_depth = 200;
+// One request costs about as much as listing that many versions, so a small scope asks for its own subjects.
+constexpr std::size_t listed_versions_per_request = 20;
 
 std::string config_path(const std::string& subject) {
   return subject.empty() ? "/config" : "/config/" + http::escape(subject);
@@ -37,18 +39,20 @@ Result<std::string> inherited_level(const Service& registry, const std::string& 
   return config["compatibilityLevel"].text();
 }
 
-Result<std::optional<SchemaVersion>> read_version(const Service& registry, const std::string& subject,
-                                                  std::int64_t number) {
-  HW_ASSIGN(const std::optional<Json> found,
-            registry.find("GET", fmt::format("{}/versions/{}", subject_path(subject), number)));
-  if (!found) return std::nullopt;
-  const Json& json = *found;
+SchemaVersion parse_version(const Json& json) {
   SchemaVersion version{.text = json["schema"].text(), .metadata = json["metadata"], .rule_set = json["ruleSet"]};
   if (json["schemaType"].is_string()) version.type = json["schemaType"].text();
   for (const Json& reference : json["references"].items())
     version.references.push_back({reference["name"].text(), reference["subject"].text(),
                                   static_cast<std::int32_t>(reference["version"].as_int().value_or(0))});
   return version;
+}
+
+Result<std::optional<SchemaVersion>> read_version(const Service& registry, const std::string& subject,
+                                                  std::int64_t number) {
+  HW_ASSIGN(const std::optional<Json> found,
+            registry.find("GET", fmt::format("{}/versions/{}", subject_path(subject), number)));
+  return found.transform(parse_version);
 }
 
 // Calls `visit` for the values of the properties that a metadata object names as sensitive, anywhere in `json`.
@@ -313,13 +317,49 @@ class SchemaPlanner {
 
 using VersionNumbers = std::map<std::string, std::vector<std::int64_t>>;
 
+// Answers from the registry's listings where it can, and otherwise asks about the subject.
+class SubjectReader {
+ public:
+  SubjectReader(const Service& registry, bool lists_versions)
+      : registry_(registry), configured_(list_configured_subjects(registry)) {
+    if (lists_versions) versions_ = read_all_versions(registry).value_or(SubjectVersions());
+  }
+
+  bool may_have_settings(const std::string& name) const { return !configured_ || configured_->contains(name); }
+
+  const Result<Json>& config(const std::string& name) const { return configs_.at(name); }
+
+  // To be called first for each subject.
+  Result<std::vector<std::int64_t>> numbers(const std::string& name) {
+    const Result<Json>& own = configs_[name] = may_have_settings(name) ? read_config(registry_, name) : Json::object();
+    // Requests about an alias, also those of `apply`, reach the versions of its target.
+    if (own && own->contains("alias")) versions_.erase(name);
+    const auto found = versions_.find(name);
+    if (found == versions_.end()) return list_versions(registry_, name);
+    std::vector<std::int64_t> listed;
+    for (const auto& [number, json] : found->second) listed.push_back(number);
+    return listed;
+  }
+
+  Result<std::optional<SchemaVersion>> version(const std::string& name, std::int64_t number) const {
+    const auto found = versions_.find(name);
+    return found == versions_.end() ? read_version(registry_, name, number) : parse_version(found->second.at(number));
+  }
+
+ private:
+  const Service& registry_;
+  std::optional<std::set<std::string>> configured_;
+  SubjectVersions versions_;
+  std::map<std::string, Result<Json>> configs_;
+};
+
 // `numbers` has the exported subjects.
-Result<Subject> read_subject(const Service& registry, const std::string& name, const VersionNumbers& numbers) {
+Result<Subject> read_subject(const SubjectReader& reader, const std::string& name, const VersionNumbers& numbers) {
   Subject subject;
-  HW_ASSIGN(const Json config, read_config(registry, name));
+  HW_ASSIGN(const Json config, Result<Json>(reader.config(name)));
   subject.config.members = without_secrets(config, name);
   for (const std::int64_t number : numbers.at(name)) {
-    HW_ASSIGN(std::optional<SchemaVersion> version, read_version(registry, name, number));
+    HW_ASSIGN(std::optional<SchemaVersion> version, reader.version(name, number));
     if (!version) return failure(fmt::format("Subject {} changed during the export: try again.", name));
     version->metadata = without_secrets(version->metadata, fmt::format("{}/{}", name, subject.versions.size() + 1));
     // Another registry numbers the versions without the gaps of deleted ones.
@@ -364,28 +404,30 @@ Result<void> export_schemas(Exporter& exporter) {
       state.registry.members = without_secrets(*defaults, "registry");
     }
   }
-  const auto names = list_subjects(registry);
+  auto names = list_subjects(registry);
   if (exporter.is_denied(names, "schemas")) return {};
   HW_TRY(names);
   state.sections.insert("schemas");
+  const std::size_t others =
+      std::erase_if(*names, [&](const std::string& name) { return !state.scope.covers_subject(name); });
+  SubjectReader reader(registry, others <= listed_versions_per_request * names->size());
   VersionNumbers numbers;
   for (const std::string& name : *names) {
-    if (!state.scope.covers_subject(name)) continue;
-    auto versions = list_versions(registry, name);
+    auto versions = reader.numbers(name);
     if (!versions && !is_denial(versions.error())) return std::unexpected(versions.error());
     numbers[name] = std::move(versions).value_or(std::vector<std::int64_t>());
   }
   std::vector<std::string> denied;
   std::vector<std::string> modes;
   for (const auto& [name, versions] : numbers) {
-    Result<Subject> subject = read_subject(registry, name, numbers);
+    Result<Subject> subject = read_subject(reader, name, numbers);
     if (!subject && !is_denial(subject.error())) return std::unexpected(subject.error());
     if (!subject || versions.empty()) {
       denied.push_back(name);
       continue;
     }
     state.subjects[name] = std::move(*subject);
-    add_mode(registry, "/mode/" + http::escape(name), name, modes);
+    if (reader.may_have_settings(name)) add_mode(registry, "/mode/" + http::escape(name), name, modes);
   }
   if (state.sections.contains("registry")) add_mode(registry, "/mode", "the registry", modes);
   exporter.leave_out("these subjects", "you may not read them", denied);

@@ -15,6 +15,7 @@ namespace highwater::declared {
 namespace {
 
 constexpr int max_referrer_depth = 200;
+constexpr int page_versions = 1000;
 
 class SubjectPruner {
  public:
@@ -117,6 +118,35 @@ Result<std::vector<std::int64_t>> list_versions(const Service& registry, const s
   for (const Json& number : listed ? listed->items() : std::span<const Json>())
     numbers.push_back(number.as_int().value_or(0));
   return numbers;
+}
+
+// Each page begins with the last version of the one before. If it does not, a change has shifted the pages.
+std::optional<SubjectVersions> read_all_versions(const Service& registry) {
+  SubjectVersions all;
+  std::optional<Json> last;
+  for (std::size_t offset = 0;;) {
+    Result<Json> page = registry.call(
+        "GET", fmt::format("/schemas?subjectPrefix={}&offset={}&limit={}", http::escape(":*:"), offset, page_versions));
+    if (!page || !page->is_array()) return std::nullopt;
+    // A registry may shorten pages, but must leave room for a new version.
+    if (last ? page->at(0) != *last : page->size() < 2) return std::nullopt;
+    if (page->size() == 1) return all;
+    offset += page->size() - 1;
+    last = page->items().back();
+    for (Json& version : page->items()) {
+      const std::string subject = version["subject"].text();
+      const std::int64_t number = version["version"].as_int().value_or(0);
+      all[subject][number] = std::move(version);
+    }
+  }
+}
+
+std::optional<std::set<std::string>> list_configured_subjects(const Service& registry) {
+  const Result<Json> listed = registry.call("GET", "/highwater/configured-subjects");
+  if (!listed || !listed->is_array()) return std::nullopt;
+  std::set<std::string> names;
+  for (const Json& name : listed->items()) names.insert(name.text());
+  return names;
 }
 
 // plan_schemas() has checked that there is a registry.

@@ -10,20 +10,22 @@
 namespace highwater::client::admin {
 namespace {
 
-using Commits = std::map<Partition, Offset>;
 using OffsetFetchAnswer = Result<link::Answered<messages::OffsetFetchResponse>>;
 
 constexpr std::int16_t last_offset_fetch_by_name = 9;
 
 // `group` is a response of the single-group form, or one group of the batched form.
-Result<Commits> parse_commits(const auto& group) {
+Result<GroupOffsets> parse_commits(const auto& group) {
   HW_TRY(status_of(group));
-  Commits commits;
+  GroupOffsets commits;
   for (const auto& topic : group.topics) {
     for (const auto& partition : topic.partitions) {
       HW_TRY(status_of(partition));
       if (partition.committed_offset >= 0)
-        commits[{topic.name.str(), partition.partition_index}] = partition.committed_offset;
+        commits[{topic.name.str(), partition.partition_index}] = {
+            .offset = partition.committed_offset,
+            .metadata = from_wire(partition.metadata).value_or(""),
+            .leader_epoch = partition.committed_leader_epoch};
     }
   }
   return commits;
@@ -39,14 +41,14 @@ io::Task<OffsetFetchAnswer> send_offset_fetch(Client client, NodeId node, messag
       Error{.cause = ClientError::of(answer.error()), .node = node, .request = api::ApiKey::offset_fetch});
 }
 
-io::Task<Results<std::string, Commits>> fetch_commits_on(Client client, NodeId node, GroupIds groups) {
+io::Task<Results<std::string, GroupOffsets>> fetch_commits_on(Client client, NodeId node, GroupIds groups) {
   messages::OffsetFetchRequest request;
   for (const std::string& id : groups) {
     request.groups.emplace_back().group_id = id;
     request.groups.back().topics.reset();
   }
   const OffsetFetchAnswer all = co_await send_offset_fetch(client, node, std::move(request));
-  Results<std::string, Commits> results;
+  Results<std::string, GroupOffsets> results;
   if (all) {
     for (const auto& group : all->value.groups) results[group.group_id.str()] = parse_commits(group);
   } else if (all.error().is_unsupported()) {
@@ -66,8 +68,8 @@ io::Task<Results<std::string, Commits>> fetch_commits_on(Client client, NodeId n
 
 }  // namespace
 
-io::Task<Results<std::string, Commits>> list_committed_offsets(Client client, std::set<std::string> groups) {
-  return call_coordinators<Commits>(client, api::ApiKey::offset_fetch, std::move(groups), fetch_commits_on);
+io::Task<Results<std::string, GroupOffsets>> list_committed_offsets(Client client, std::set<std::string> groups) {
+  return call_coordinators<GroupOffsets>(client, api::ApiKey::offset_fetch, std::move(groups), fetch_commits_on);
 }
 
 }  // namespace highwater::client::admin

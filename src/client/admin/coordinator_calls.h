@@ -17,6 +17,27 @@ inline constexpr std::size_t groups_per_request = 1000;
 // One attempt.
 io::Task<Result<Results<std::string, NodeId>>> find_coordinators(Client client, GroupIds groups);
 
+// One attempt, with a result for each of `groups`. `parse(entry, node)` reads one of the response's groups.
+template <class Response, class Value, class Request, class Parse>
+io::Task<Results<std::string, Value>> ask_coordinator(Client client, NodeId node, GroupIds groups, Request request,
+                                                      Parse parse) {
+  using Values = Results<std::string, Value>;
+  const auto parse_all = [parse](const Response& response, NodeId from) {
+    Values parsed;
+    for (const auto& group : response.groups) parsed[group.group_id.str()] = parse(group, from);
+    return parsed;
+  };
+  auto parsed = co_await send<Response, Values>(client, Target::node(node), std::move(request), parse_all);
+  Values results;
+  for (const std::string& group : groups) {
+    Result<Value> result = parsed ? malformed() : std::unexpected(parsed.error());
+    if (parsed && parsed->contains(group)) result = std::move(parsed->at(group));
+    if (!result) result.error().node = node;
+    results.emplace(group, std::move(result));
+  }
+  co_return results;
+}
+
 template <class Value, class Ask>
 io::Task<Result<Results<std::string, Value>>> send_to_coordinators(Client client, GroupIds groups, Ask ask) {
   Results<std::string, Value> results;

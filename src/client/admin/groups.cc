@@ -68,25 +68,6 @@ Result<GroupDescription> parse_classic_group(const auto& group, NodeId node) {
   return unless_failed(group, std::move(description));
 }
 
-// Has a result for each of `groups`.
-template <class Response, class Request, class Parse>
-io::Task<GroupDescriptions> ask_coordinator(Client client, NodeId node, GroupIds groups, Request request, Parse parse) {
-  const auto parse_all = [parse](const Response& response, NodeId from) {
-    GroupDescriptions parsed;
-    for (const auto& group : response.groups) parsed[group.group_id.str()] = parse(group, from);
-    return parsed;
-  };
-  auto parsed = co_await send<Response, GroupDescriptions>(client, Target::node(node), std::move(request), parse_all);
-  GroupDescriptions results;
-  for (const std::string& group : groups) {
-    Result<GroupDescription> result = parsed ? malformed() : std::unexpected(parsed.error());
-    if (parsed && parsed->contains(group)) result = std::move(parsed->at(group));
-    if (!result) result.error().node = node;
-    results.emplace(group, std::move(result));
-  }
-  co_return results;
-}
-
 bool is_not_found(const Result<GroupDescription>& group) {
   return !group && group.error().is(api::ErrorCode::group_id_not_found);
 }
@@ -95,8 +76,8 @@ io::Task<GroupDescriptions> describe_on(Client client, NodeId node, GroupIds gro
   messages::ConsumerGroupDescribeRequest request;
   request.group_ids.assign(groups.begin(), groups.end());
   const auto parse = [](const auto& group, NodeId from) { return parse_consumer_group(group, from); };
-  auto results =
-      co_await ask_coordinator<messages::ConsumerGroupDescribeResponse>(client, node, groups, request, parse);
+  auto results = co_await ask_coordinator<messages::ConsumerGroupDescribeResponse, GroupDescription>(
+      client, node, groups, request, parse);
   GroupIds others;
   for (const auto& [id, group] : results)
     if (!group && (is_not_found(group) || group.error().is_unsupported() ||
@@ -106,8 +87,8 @@ io::Task<GroupDescriptions> describe_on(Client client, NodeId node, GroupIds gro
   messages::DescribeGroupsRequest fallback;
   fallback.groups.assign(others.begin(), others.end());
   const auto parse_classic = [](const auto& group, NodeId from) { return parse_classic_group(group, from); };
-  auto classic =
-      co_await ask_coordinator<messages::DescribeGroupsResponse>(client, node, others, fallback, parse_classic);
+  auto classic = co_await ask_coordinator<messages::DescribeGroupsResponse, GroupDescription>(client, node, others,
+                                                                                              fallback, parse_classic);
   // The first message says if the group exists with another type.
   for (auto& [id, group] : classic)
     if (!is_not_found(group) || !is_not_found(results.at(id))) results.at(id) = std::move(group);

@@ -3,6 +3,8 @@
 #include <algorithm>
 
 #include "client/admin/call.h"
+#include "client/admin/coordinator_calls.h"
+#include "client/admin/group_batches.h"
 #include "common/protocol/messages/alter_share_group_offsets_request.h"
 #include "common/protocol/messages/alter_share_group_offsets_response.h"
 #include "common/protocol/messages/delete_share_group_offsets_request.h"
@@ -15,9 +17,7 @@
 namespace highwater::client::admin {
 namespace {
 
-Result<ShareGroupDescription> parse_share_group(const messages::ShareGroupDescribeResponse& response, NodeId node) {
-  if (response.groups.size() != 1) return malformed();
-  const auto& group = response.groups[0];
+Result<ShareGroupDescription> parse_share_group(const auto& group, NodeId node) {
   ShareGroupDescription description{group.group_state.str(), group.assignor_name.str(), group.group_epoch,
                                     group.assignment_epoch, node};
   for (const auto& member : group.members) {
@@ -36,10 +36,9 @@ std::optional<Number> unless_negative(Number number) {
   return number < 0 ? std::nullopt : std::optional(number);
 }
 
-Result<ShareGroupOffsets> parse_share_offsets(const messages::DescribeShareGroupOffsetsResponse& response, NodeId) {
-  if (response.groups.size() != 1) return malformed();
+Result<ShareGroupOffsets> parse_share_offsets(const auto& group) {
   ShareGroupOffsets offsets;
-  for (const auto& topic : response.groups[0].topics) {
+  for (const auto& topic : group.topics) {
     for (const auto& partition : topic.partitions) {
       if (partition.error_code != 0) continue;
       SharePartitionOffset& offset = offsets[{topic.topic_name.str(), partition.partition_index}];
@@ -47,23 +46,50 @@ Result<ShareGroupOffsets> parse_share_offsets(const messages::DescribeShareGroup
         offset = {partition.start_offset, unless_negative(partition.leader_epoch), unless_negative(partition.lag)};
     }
   }
-  return unless_failed(response.groups[0], std::move(offsets));
+  return unless_failed(group, std::move(offsets));
+}
+
+io::Task<Results<std::string, ShareGroupDescription>> describe_share_groups_on(Client client, NodeId node,
+                                                                               const GroupIds& groups) {
+  messages::ShareGroupDescribeRequest request;
+  request.group_ids.assign(groups.begin(), groups.end());
+  const auto parse = [](const auto& group, NodeId from) { return parse_share_group(group, from); };
+  return ask_coordinator<messages::ShareGroupDescribeResponse, ShareGroupDescription>(client, node, groups,
+                                                                                      std::move(request), parse);
+}
+
+io::Task<Results<std::string, ShareGroupOffsets>> list_share_offsets_on(Client client, NodeId node,
+                                                                        const GroupIds& groups) {
+  messages::DescribeShareGroupOffsetsRequest request;
+  for (const std::string& id : groups) {
+    request.groups.emplace_back().group_id = id;
+    request.groups.back().topics.reset();
+  }
+  const auto parse = [](const auto& group, NodeId) { return parse_share_offsets(group); };
+  return ask_coordinator<messages::DescribeShareGroupOffsetsResponse, ShareGroupOffsets>(client, node, groups,
+                                                                                         std::move(request), parse);
 }
 
 }  // namespace
 
+io::Task<Results<std::string, ShareGroupDescription>> describe_share_groups(Client client,
+                                                                            std::set<std::string> groups) {
+  return call_coordinators<ShareGroupDescription>(client, api::ApiKey::share_group_describe, std::move(groups),
+                                                  describe_share_groups_on);
+}
+
 io::Task<Result<ShareGroupDescription>> describe_share_group(Client client, const std::string& group) {
-  const messages::ShareGroupDescribeRequest request{.group_ids = {wire::Text(group)}};
-  return call<messages::ShareGroupDescribeResponse, ShareGroupDescription>(client, Target::group_coordinator(group),
-                                                                           request, parse_share_group);
+  return single(describe_share_groups(client, {group}));
+}
+
+io::Task<Results<std::string, ShareGroupOffsets>> list_offsets_of_share_groups(Client client,
+                                                                               std::set<std::string> groups) {
+  return call_coordinators<ShareGroupOffsets>(client, api::ApiKey::describe_share_group_offsets, std::move(groups),
+                                              list_share_offsets_on);
 }
 
 io::Task<Result<ShareGroupOffsets>> list_share_group_offsets(Client client, const std::string& group) {
-  messages::DescribeShareGroupOffsetsRequest request;
-  request.groups.emplace_back().group_id = group;
-  request.groups.back().topics.reset();
-  return call<messages::DescribeShareGroupOffsetsResponse, ShareGroupOffsets>(client, Target::group_coordinator(group),
-                                                                              request, parse_share_offsets);
+  return single(list_offsets_of_share_groups(client, {group}));
 }
 
 io::Task<Result<Results<Partition>>> alter_share_group_offsets(Client client, const std::string& group,

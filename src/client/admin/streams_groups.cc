@@ -3,6 +3,8 @@
 #include <algorithm>
 
 #include "client/admin/call.h"
+#include "client/admin/coordinator_calls.h"
+#include "client/admin/group_batches.h"
 #include "common/protocol/messages/leave_group_request.h"
 #include "common/protocol/messages/leave_group_response.h"
 #include "common/protocol/messages/streams_group_describe_request.h"
@@ -29,10 +31,7 @@ Subtopology parse_subtopology(const auto& entry) {
   return parsed;
 }
 
-Result<StreamsGroupDescription> parse_streams_group(const messages::StreamsGroupDescribeResponse& response,
-                                                    NodeId node) {
-  if (response.groups.size() != 1) return malformed();
-  const auto& group = response.groups[0];
+Result<StreamsGroupDescription> parse_streams_group(const auto& group, NodeId node) {
   StreamsGroupDescription description{group.group_state.str(), group.group_epoch, group.assignment_epoch,
                                       group.topology ? group.topology->epoch : 0, node};
   description.assignor = from_wire(group.assignor_name).value_or("");
@@ -48,6 +47,15 @@ Result<StreamsGroupDescription> parse_streams_group(const messages::StreamsGroup
   }
   std::ranges::sort(description.members, {}, &StreamsMemberDescription::id);
   return unless_failed(group, std::move(description));
+}
+
+io::Task<Results<std::string, StreamsGroupDescription>> describe_streams_groups_on(Client client, NodeId node,
+                                                                                   const GroupIds& groups) {
+  messages::StreamsGroupDescribeRequest request;
+  request.group_ids.assign(groups.begin(), groups.end());
+  const auto parse = [](const auto& group, NodeId from) { return parse_streams_group(group, from); };
+  return ask_coordinator<messages::StreamsGroupDescribeResponse, StreamsGroupDescription>(client, node, groups,
+                                                                                          std::move(request), parse);
 }
 
 TopologyDescription::Node parse_topology_node(const auto& entry) {
@@ -94,10 +102,14 @@ Partitions StreamsGroupDescription::input_partitions(const StreamsTasks& tasks) 
   return partitions;
 }
 
+io::Task<Results<std::string, StreamsGroupDescription>> describe_streams_groups(Client client,
+                                                                                std::set<std::string> groups) {
+  return call_coordinators<StreamsGroupDescription>(client, api::ApiKey::streams_group_describe, std::move(groups),
+                                                    describe_streams_groups_on);
+}
+
 io::Task<Result<StreamsGroupDescription>> describe_streams_group(Client client, const std::string& group) {
-  const messages::StreamsGroupDescribeRequest request{.group_ids = {wire::Text(group)}};
-  return call<messages::StreamsGroupDescribeResponse, StreamsGroupDescription>(client, Target::group_coordinator(group),
-                                                                               request, parse_streams_group);
+  return single(describe_streams_groups(client, {group}));
 }
 
 io::Task<Result<TopologyDescription>> describe_streams_topology(Client client, const std::string& group) {

@@ -132,9 +132,9 @@ io::Task<void> read_commits(admin::Client client, std::vector<Reading>& readings
       reading.error = found->second.error();
       continue;
     }
-    for (const auto& [name, offset] : *found->second) {
+    for (const auto& [name, committed] : *found->second) {
       reading.lag.partitions[name].is_stored = true;
-      reading.lag.partitions[name].offset = offset;
+      reading.lag.partitions[name].offset = committed.offset;
     }
   }
 }

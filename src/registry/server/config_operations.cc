@@ -1,6 +1,9 @@
 // /config, /mode and /contexts.
+#include <algorithm>
+#include <iterator>
 #include <set>
 
+#include "common/foundation/base/try.h"
 #include "registry/operations/configuration.h"
 #include "registry/operations/deletion.h"
 #include "registry/server/call.h"
@@ -83,6 +86,31 @@ Outcome<Json> list_contexts(const Call& call) {
   return call.paged(names);
 }
 
+template <class Value>
+std::vector<std::string> subjects_among(const State& state, const ByName<Value>& scopes) {
+  std::vector<std::string> subjects;
+  for (const auto& [scope, value] : scopes)
+    if (!state.versions(scope).empty()) subjects.push_back(scope);
+  return subjects;
+}
+
+// Confluent's API can only be asked for each subject.
+Outcome<Json> list_configured_subjects(const Call& call) {
+  // A missing subject says as much as a 404, so it must not come from an outdated state.
+  if (call.freshness == Freshness::unknown) HW_TRY(call.store.catch_up());
+  std::vector<std::string> subjects;
+  {
+    const auto state = call.store.view();
+    subjects = subjects_among(*state, state->configs());
+    std::ranges::copy(subjects_among(*state, state->modes()), std::back_inserter(subjects));
+  }
+  std::ranges::sort(subjects);
+  subjects.erase(std::ranges::unique(subjects).begin(), subjects.end());
+  const auto readable = call.rights.readable(std::move(subjects));
+  if (!readable) return std::unexpected(readable.error());
+  return call.paged(*readable);
+}
+
 Outcome<Json> remove_context(const Call& call) {
   if (const auto allowed = call.rights.to_configure(call.scope()); !allowed) return std::unexpected(allowed.error());
   const std::string context = context_named(call.request.parameter("context"));
@@ -107,6 +135,7 @@ std::vector<Operation> config_operations() {
       {"GET", "/mode/{subject}", show_mode, inherits},
       {"PUT", "/mode/{subject}", put_mode, mode},
       {"DELETE", "/mode/{subject}", remove_mode, recursive},
+      {"GET", "/highwater/configured-subjects", list_configured_subjects},
       {"GET", "/contexts", list_contexts, {"contextPrefix offset limit"}},
       {"DELETE", "/contexts/{context}", remove_context},
   };

@@ -132,7 +132,7 @@ class RegistryService final : public services::Service {
          {schema_operations(), subject_operations(), config_operations(), association_operations()}) {
       for (const Operation& operation : operations) {
         add_route(std::string(operation.path), operation);
-        if (!operation.path.starts_with("/contexts"))
+        if (!operation.path.starts_with("/contexts") && !operation.path.starts_with("/highwater"))
           add_route("/contexts/{context}" + std::string(operation.path), operation);
       }
     }

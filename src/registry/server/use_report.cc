@@ -33,6 +33,7 @@ Outcome<Json> report_uses(const Call& call) {
   for (auto& [subject, topics] : by_subject)
     report.dependents.push_back({.kind = usage::Kind::schema, .name = subject, .topics = std::move(topics)});
   if (const auto topic = call.request.query("topic")) usage::keep_dependents_of(*topic, report.dependents);
+  if (call.rights.are_unlimited()) return usage::to_json(report);
   // A topic has the rights of its subject TOPIC-value.
   std::vector<std::string> subjects;
   for (const std::string& topic : usage::topics_of(report.dependents)) subjects.push_back(topic + "-value");

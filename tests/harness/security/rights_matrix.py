@@ -85,7 +85,8 @@ REGISTRY = [
     *FRAME, *OPERATIONS, *map(in_context, OPERATIONS),
     *calls("", "GET /", "POST /", "GET /contexts/{context}", "GET /v1/metadata/version", "GET /v1/metadata/deployment", "GET /v1/metadata/id",
            "GET /status/ready", "GET /_health"),
-    listing("GET /highwater/uses", SEE), listing("GET /contexts", SEE), Call("DELETE /contexts/{context}", CONFIGURE_CLUSTER, status=(204, 404)),
+    listing("GET /highwater/uses", SEE), listing("GET /highwater/configured-subjects", SEE), listing("GET /contexts", SEE),
+    Call("DELETE /contexts/{context}", CONFIGURE_CLUSTER, status=(204, 404)),
 ]
 
 V3 = "/v3/clusters/{cluster}"

@@ -187,6 +187,7 @@ class TwoTeams(unittest.TestCase):
         schema = ok(register(registry, "b.typed-value", record(hush="int"), metadata={"properties": {"k": "v"}}))
         for subject in ("b.plain-value", "b.spare-value", "b.hush-value", ":.b.hush:x"):
             ok(register(registry, subject, SCHEMA["schema"]))
+        ok(registry.put("/config/b.hush-value", {"compatibility": "FULL"}))
         ok(registry.post("/associations", {"resourceName": "b.typed", "resourceNamespace": "hush", "resourceId": "known",
                                            "associations": [{"subject": "b.typed-value"}]}))
         ok(rest.post("/events/b.data?key=k", {"hush": 1}))

@@ -4,6 +4,8 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
+#include <set>
+#include <span>
 
 #include "cli/kafka/configs/credentials.h"
 #include "cli/kafka/configs/entities.h"
@@ -201,16 +203,15 @@ api::ConfigSource own_source(const ConfigResource& resource) {
   return api::ConfigSource::by_default;
 }
 
-Outcome<void> print_resource(Session& session, const Options& options, const Entities& entities,
-                             const ConfigResource& resource) {
+Outcome<void> print_resource(const Session& session, const Options& options, const Entities& entities,
+                             const ConfigResource& resource, const admin::Result<admin::ConfigEntries>& configs) {
   const bool all = options.has("all");
   if (resource.name.empty()) {
     say("Default configs for {} in the cluster are:\n", entities.type());
   } else {
     say("{} configs for {} {} are:\n", all ? "All" : "Dynamic", entities.singular(), shown(resource.name));
   }
-  const auto configs = describe_resource(session, resource);
-  if (!configs) return std::unexpected(in_execution(configs.error()));
+  if (!configs) return std::unexpected(in_execution(session.refusal(configs.error(), "describeConfigs")));
   for (const ConfigEntry& config : *configs) {
     if (!all && resource.kind != ConfigKind::broker_logger && config.source != own_source(resource)) continue;
     std::vector<std::string> synonyms;
@@ -219,6 +220,25 @@ Outcome<void> print_resource(Session& session, const Options& options, const Ent
           fmt::format("{}:{}={}", source_name(synonym.source), synonym.name, shown(synonym.value.value_or("null"))));
     say("  {}={} sensitive={} synonyms={{{}}}\n", config.name, shown(config.value.value_or("null")), config.sensitive,
         fmt::join(synonyms, ", "));
+  }
+  return {};
+}
+
+Outcome<void> print_resources(Session& session, const Options& options, const Entities& entities, ConfigKind kind,
+                              std::span<const std::string> names) {
+  // Each broker answers for itself, and one that is down must not delay those before it.
+  const std::size_t per_request = kind == ConfigKind::broker || kind == ConfigKind::broker_logger ? 1 : 100;
+  while (!names.empty()) {
+    const auto part = names.first(std::min(per_request, names.size()));
+    names = names.subspan(part.size());
+    std::set<ConfigResource> resources;
+    for (const std::string& name : part) resources.insert({kind, name});
+    const auto found = session.wait(admin::describe_configs(session.admin(), resources, {.with_synonyms = true}));
+    for (const std::string& name : part) {
+      const ConfigResource resource{kind, name};
+      if (auto printed = print_resource(session, options, entities, resource, found.at(resource)); !printed)
+        return printed;
+    }
   }
   return {};
 }
@@ -241,9 +261,7 @@ Outcome<void> describe(Session& session, const Options& options, const Entities&
       return {};
     }
   }
-  for (const std::string& name : names)
-    if (auto printed = print_resource(session, options, entities, {*kind, name}); !printed) return printed;
-  return {};
+  return print_resources(session, options, entities, *kind, names);
 }
 
 Outcome<void> work(const Options& options) {

@@ -42,16 +42,15 @@ struct Row {
   std::string client = "-";
 };
 
-Outcome<std::vector<Row>> offset_rows(Session& session, const std::string& group, const GroupDescription& description) {
-  const Outcome<GroupOffsets> committed = committed_offsets(session, group);
-  if (!committed) return std::unexpected(at_run_time(in_execution(committed.error())));
+// Without the end offsets.
+std::vector<Row> offset_rows(const GroupDescription& description, const GroupOffsets& committed) {
   std::vector<const MemberDescription*> members;
   for (const MemberDescription& member : description.members) members.push_back(&member);
   std::ranges::sort(members, [](const MemberDescription* one, const MemberDescription* other) {
     return std::pair(other->assignment.size(), one->id) < std::pair(one->assignment.size(), other->id);
   });
   std::vector<Row> rows;
-  PartitionNames assigned, all;
+  PartitionNames assigned;
   for (const MemberDescription* member : members)
     for (const PartitionName& partition : member->assignment) {
       assigned.insert(partition);
@@ -60,17 +59,29 @@ Outcome<std::vector<Row>> offset_rows(Session& session, const std::string& group
                       .host = member->host,
                       .client = shown(member->client_id)});
     }
-  for (const auto& [partition, offset] : *committed)
+  for (const auto& [partition, offset] : committed)
     if (!assigned.contains(partition)) rows.push_back({.partition = partition});
-  for (const Row& row : rows) all.insert(row.partition);
+  for (Row& row : rows)
+    if (const auto found = committed.find(row.partition); found != committed.end()) row.committed = found->second;
+  return rows;
+}
 
+using Tables = std::map<std::string, std::vector<Row>>;
+
+Outcome<Tables> offset_tables(Session& session, const std::vector<std::string>& groups, const Described& described) {
+  Tables tables;
+  PartitionNames all;
+  for (const auto& [group, committed] : committed_offsets_of_each(session, groups)) {
+    if (!committed) return std::unexpected(at_run_time(in_execution(committed.error())));
+    const std::vector<Row>& rows = tables[group] = offset_rows(described.at(group), *committed);
+    for (const Row& row : rows) all.insert(row.partition);
+  }
   const Outcome<FoundOffsets> ends = ask_offsets(session, all, static_cast<std::int64_t>(OffsetTime::latest));
   if (!ends) return std::unexpected(at_run_time(in_execution(ends.error())));
-  for (Row& row : rows) {
-    if (const auto found = committed->find(row.partition); found != committed->end()) row.committed = found->second;
-    if (const auto end = ends->find(row.partition); end != ends->end() && end->second) row.end = *end->second;
-  }
-  return rows;
+  for (auto& [group, rows] : tables)
+    for (Row& row : rows)
+      if (const auto end = ends->find(row.partition); end != ends->end() && end->second) row.end = *end->second;
+  return tables;
 }
 
 std::string lag_text(const Row& row) {
@@ -184,8 +195,9 @@ std::string assignment_text(const PartitionNames& partitions) {
 
 Outcome<void> describe_groups(Session& session, const Options& options, const std::vector<std::string>& groups) {
   Described described;
+  ByGroup<GroupDescription> found = describe_each_group(session, groups);
   for (const std::string& group : groups) {
-    Outcome<GroupDescription> description = describe_group(session, group);
+    Outcome<GroupDescription>& description = found.at(group);
     if (!description) return std::unexpected(in_execution(description.error()));
     described.emplace(group, std::move(*description));
   }
@@ -200,13 +212,9 @@ Outcome<void> describe_groups(Session& session, const Options& options, const st
     for (const auto& [group, description] : described) print_state(shown(group), description, *catalog, verbose);
     return {};
   }
-  std::map<std::string, std::vector<Row>> tables;
-  for (const auto& [group, description] : described) {
-    Outcome<std::vector<Row>> rows = offset_rows(session, group, description);
-    if (!rows) return std::unexpected(rows.error());
-    tables.emplace(group, std::move(*rows));
-  }
-  for (const auto& [group, rows] : tables)
+  const Outcome<Tables> tables = offset_tables(session, groups, described);
+  if (!tables) return std::unexpected(tables.error());
+  for (const auto& [group, rows] : *tables)
     if (tell_state(shown(group), described.at(group).state, rows.size())) print_offsets(shown(group), rows, verbose);
   return {};
 }

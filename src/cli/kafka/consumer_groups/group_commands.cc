@@ -191,11 +191,9 @@ std::vector<std::string> delete_groups_of_kind(Session& session, const std::vect
   return deleted;
 }
 
-Outcome<std::string> coordinator_address(Session& session, NodeId node) {
-  const Outcome<Catalog> catalog = ask_brokers(session);
-  if (!catalog) return std::unexpected(in_execution(catalog.error()));
-  const auto broker = catalog->brokers.find(node);
-  return broker == catalog->brokers.end() ? "" : fmt::format("{}:{}", broker->second.host, broker->second.port);
+std::string coordinator_address(const Catalog& catalog, NodeId node) {
+  const auto broker = catalog.brokers.find(node);
+  return broker == catalog.brokers.end() ? "" : fmt::format("{}:{}", broker->second.host, broker->second.port);
 }
 
 void print_columns(std::vector<TableRow> rows, std::vector<Column> columns) {

@@ -47,7 +47,7 @@ std::vector<std::string> delete_groups_of_kind(Session& session, const std::vect
                                                RefusedGroups refused, const GroupKind& kind);
 
 // host:port, or empty for a broker that is not alive.
-Outcome<std::string> coordinator_address(Session& session, NodeId node);
+std::string coordinator_address(const Catalog& catalog, NodeId node);
 
 struct Column {
   std::size_t width = 0;  // grows to fit; 0 is not padded

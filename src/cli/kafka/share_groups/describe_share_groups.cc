@@ -4,9 +4,10 @@
 
 #include "cli/kafka/consumer_groups/describe_groups.h"
 #include "cli/kafka/consumer_groups/group_commands.h"
-#include "client/admin/share_groups.h"
+#include "client/admin/group_batches.h"
 #include "toolkit/framework/console.h"
 #include "toolkit/framework/shown.h"
+#include "toolkit/queries/groups.h"
 
 namespace highwater::tools {
 namespace {
@@ -43,51 +44,47 @@ void print_share_members(const Options& options, const std::string& id, const ad
   print_share_table(std::move(rows), {{15}, {15}, {15}, {15}, {12}, {13}}, options, 5, 5);
 }
 
-Outcome<void> print_share_state(Session& session, const Options& options, const std::string& id,
-                                const admin::ShareGroupDescription& group) {
-  const Outcome<std::string> address = coordinator_address(session, group.coordinator);
-  if (!address) return std::unexpected(address.error());
+void print_share_state(const Catalog& catalog, const Options& options, const std::string& id,
+                       const admin::ShareGroupDescription& group) {
   warn_if_inactive(id, group);
   print_share_table(
       {{"GROUP", "COORDINATOR (ID)", "STATE", "GROUP-EPOCH", "ASSIGNMENT-EPOCH", "#MEMBERS"},
-       {id, fmt::format("{}  ({})", *address, group.coordinator), group.state, std::to_string(group.epoch),
-        std::to_string(group.target_epoch), std::to_string(group.members.size())}},
+       {id, fmt::format("{}  ({})", coordinator_address(catalog, group.coordinator), group.coordinator), group.state,
+        std::to_string(group.epoch), std::to_string(group.target_epoch), std::to_string(group.members.size())}},
       {{15}, {25}, {15}, {12}, {17}}, options, 3, 4);
-  return {};
 }
 
-Outcome<void> print_share_offsets(Session& session, const Options& options, const std::string& id) {
-  const auto offsets = session.call("describeShareGroupOffsets", admin::list_share_group_offsets(session.admin(), id));
-  if (!offsets) return std::unexpected(offsets.error());
-  if (offsets->empty()) {
-    say("\nShare group '{}' has no offset information.\n", shown(id));
-    return {};
-  }
+void print_share_offsets(const Options& options, const std::string& id, const admin::ShareGroupOffsets& offsets) {
+  if (offsets.empty()) return say("\nShare group '{}' has no offset information.\n", shown(id));
   std::vector<TableRow> rows = {{"GROUP", "TOPIC", "PARTITION", "LEADER-EPOCH", "START-OFFSET", "LAG"}};
-  for (const auto& [partition, offset] : *offsets)
+  for (const auto& [partition, offset] : offsets)
     rows.push_back({id, partition.topic, std::to_string(partition.index), number_or_dash(offset.leader_epoch),
                     number_or_dash(offset.start), number_or_dash(offset.lag)});
   print_share_table(std::move(rows), {{15}, {15}, {10}, {13}, {13}}, options, 3, 3);
-  return {};
 }
 
 }  // namespace
 
 Outcome<void> describe_share_groups(Session& session, const Options& options, const std::vector<std::string>& groups) {
-  std::map<std::string, admin::ShareGroupDescription> described;
-  for (const std::string& id : groups) {
-    auto group = session.call("describeShareGroups", admin::describe_share_group(session.admin(), id));
-    if (!group) return std::unexpected(in_execution(group.error()));
-    described.emplace(id, std::move(*group));
+  const std::set<std::string> ids(groups.begin(), groups.end());
+  const auto described =
+      call_for_groups(session, "describeShareGroups", admin::describe_share_groups(session.admin(), ids));
+  for (const std::string& id : groups)
+    if (const auto& group = described.at(id); !group) return std::unexpected(in_execution(group.error()));
+  if (options.has("members")) {
+    for (const auto& [id, group] : described) print_share_members(options, id, *group);
+    return {};
   }
-  for (const auto& [id, group] : described) {
-    if (options.has("members")) {
-      print_share_members(options, id, group);
-      continue;
-    }
-    Outcome<void> printed = options.has("state") ? print_share_state(session, options, id, group)
-                                                 : print_share_offsets(session, options, id);
-    if (!printed) return printed;
+  if (options.has("state")) {
+    const Outcome<Catalog> catalog = ask_brokers(session);
+    if (!catalog) return std::unexpected(in_execution(catalog.error()));
+    for (const auto& [id, group] : described) print_share_state(*catalog, options, id, *group);
+    return {};
+  }
+  for (const auto& [id, offsets] : call_for_groups(session, "describeShareGroupOffsets",
+                                                   admin::list_offsets_of_share_groups(session.admin(), ids))) {
+    if (!offsets) return std::unexpected(offsets.error());
+    print_share_offsets(options, id, *offsets);
   }
   return {};
 }

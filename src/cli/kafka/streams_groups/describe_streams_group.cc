@@ -3,7 +3,10 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include <algorithm>
+
 #include "cli/kafka/consumer_groups/group_commands.h"
+#include "client/admin/group_batches.h"
 #include "toolkit/framework/console.h"
 #include "toolkit/framework/shown.h"
 #include "toolkit/queries/offsets.h"
@@ -39,13 +42,12 @@ void print_streams_members(const std::string& id, const admin::StreamsGroupDescr
   print_columns(std::move(rows), {{15}, {25}, {15, ""}, {15}, {15}, {15}, {15}, {15}});
 }
 
-Outcome<void> print_streams_state(Session& session, const std::string& id, const admin::StreamsGroupDescription& group,
-                                  bool verbose) {
-  const Outcome<std::string> address = coordinator_address(session, group.coordinator);
-  if (!address) return std::unexpected(address.error());
+void print_streams_state(const Catalog& catalog, const std::string& id, const admin::StreamsGroupDescription& group,
+                         bool verbose) {
   if (group.state == "Dead") say("\nError: Streams group '{}' does not exist.\n", shown(id));
   if (group.state == "Empty") say("\nError: Streams group '{}' has no active members.\n", shown(id));
-  const std::string coordinator = fmt::format("{} ({})", *address, group.coordinator);
+  const std::string coordinator =
+      fmt::format("{} ({})", coordinator_address(catalog, group.coordinator), group.coordinator);
   const std::string members = std::to_string(group.members.size());
   if (verbose) {
     print_columns(
@@ -58,26 +60,53 @@ Outcome<void> print_streams_state(Session& session, const std::string& id, const
                    {id, coordinator, group.assignor, group.state, members}},
                   {{15}, {25}, {15}, {25}});
   }
-  return {};
 }
 
-Outcome<void> print_streams_offsets(Session& session, const std::string& id,
-                                    const admin::StreamsGroupDescription& group, bool verbose) {
+PartitionNames active_input(const admin::StreamsGroupDescription& group) {
   PartitionNames partitions;
   for (const auto& member : group.members) partitions.merge(group.input_partitions(member.assignment.active));
-  const Outcome<Offsets> starts = ask_all_offsets(session, partitions, OffsetTime::earliest);
-  if (!starts) return std::unexpected(in_execution(starts.error()));
-  const Outcome<Offsets> ends = ask_all_offsets(session, partitions, OffsetTime::latest);
-  if (!ends) return std::unexpected(in_execution(ends.error()));
-  Outcome<GroupOffsets> committed = committed_offsets(session, id);
+  return partitions;
+}
+
+// Of all groups that have members.
+struct InputOffsets {
+  admin::Results<PartitionName, Offset> starts;
+  admin::Results<PartitionName, Offset> ends;
+  ByGroup<GroupOffsets> committed;
+};
+
+InputOffsets ask_input_offsets(Session& session, const ByGroup<admin::StreamsGroupDescription>& described) {
+  PartitionNames partitions;
+  std::vector<std::string> ids;
+  for (const auto& [id, group] : described) {
+    if (!group || group->members.empty()) continue;
+    ids.push_back(id);
+    partitions.merge(active_input(*group));
+  }
+  const auto at = [&](OffsetTime time) {
+    return session.wait(
+        admin::list_offsets(session.admin(), partitions, std::to_underlying(time), admin::Leaderless::wait));
+  };
+  return {at(OffsetTime::earliest), at(OffsetTime::latest), committed_offsets_of_each(session, ids)};
+}
+
+Outcome<void> print_streams_offsets(const Session& session, const InputOffsets& offsets, const std::string& id,
+                                    const admin::StreamsGroupDescription& group, bool verbose) {
+  const PartitionNames partitions = active_input(group);
+  for (const auto* const found : {&offsets.starts, &offsets.ends})
+    for (const PartitionName& partition : partitions)
+      if (const auto& offset = found->at(partition); !offset)
+        return std::unexpected(in_execution(session.refusal(offset.error(), "listOffsets", partition.topic)));
+  Outcome<GroupOffsets> committed = offsets.committed.at(id);
   if (!committed) return std::unexpected(at_run_time(in_execution(committed.error())));
 
   std::vector<TableRow> rows = {
       {"GROUP", "TOPIC", "PARTITION", "CURRENT-OFFSET", "LEADER-EPOCH", "LOG-END-OFFSET", "OFFSET-LAG"}};
   const auto or_dash = [](std::int64_t number) { return number < 0 ? "-" : std::to_string(number); };
-  for (const auto& [partition, end] : *ends) {
+  for (const PartitionName& partition : partitions) {
+    const Offset end = *offsets.ends.at(partition);
     const client::CommittedOffset& current = (*committed)[partition];
-    const Offset lag = end - (current.offset == no_offset ? starts->at(partition) : current.offset);
+    const Offset lag = end - (current.offset == no_offset ? *offsets.starts.at(partition) : current.offset);
     rows.push_back({id, partition.topic, std::to_string(partition.index), or_dash(current.offset),
                     or_dash(current.leader_epoch), std::to_string(end), std::to_string(lag)});
   }
@@ -97,14 +126,26 @@ Outcome<admin::StreamsGroupDescription> describe_streams_group(Session& session,
   return session.call("describeStreamsGroups", admin::describe_streams_group(session.admin(), id));
 }
 
-Outcome<void> print_streams_group(Session& session, const Options& options, const std::string& id) {
-  const auto group = describe_streams_group(session, id);
-  if (!group) return std::unexpected(in_execution(group.error()));
-  const bool verbose = options.has("verbose");
-  if (options.has("state")) return print_streams_state(session, id, *group, verbose);
-  if (group->members.empty()) return {};
-  if (!options.has("members")) return print_streams_offsets(session, id, *group, verbose);
-  print_streams_members(id, *group, verbose);
+Outcome<void> print_streams_groups(Session& session, const Options& options, const std::vector<std::string>& ids) {
+  const auto described = call_for_groups(session, "describeStreamsGroups",
+                                         admin::describe_streams_groups(session.admin(), {ids.begin(), ids.end()}));
+  const bool verbose = options.has("verbose"), shows_state = options.has("state"),
+             shows_members = options.has("members");
+  const bool has_group = std::ranges::any_of(described, [](const auto& each) { return each.second.has_value(); });
+  const Outcome<Catalog> catalog = shows_state && has_group ? ask_brokers(session) : Catalog();
+  if (!catalog) return std::unexpected(in_execution(catalog.error()));
+  const InputOffsets offsets = shows_state || shows_members ? InputOffsets() : ask_input_offsets(session, described);
+  for (const std::string& id : ids) {
+    const auto& group = described.at(id);
+    if (!group) return std::unexpected(in_execution(group.error()));
+    if (shows_state) print_streams_state(*catalog, id, *group, verbose);
+    if (shows_state || group->members.empty()) continue;
+    if (shows_members) {
+      print_streams_members(id, *group, verbose);
+    } else if (auto printed = print_streams_offsets(session, offsets, id, *group, verbose); !printed) {
+      return printed;
+    }
+  }
   return {};
 }
 

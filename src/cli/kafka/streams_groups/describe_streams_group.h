@@ -7,6 +7,6 @@
 namespace highwater::tools {
 
 Outcome<admin::StreamsGroupDescription> describe_streams_group(Session& session, const std::string& id);
-Outcome<void> print_streams_group(Session& session, const Options& options, const std::string& id);
+Outcome<void> print_streams_groups(Session& session, const Options& options, const std::vector<std::string>& ids);
 
 }  // namespace highwater::tools

@@ -202,9 +202,7 @@ Outcome<void> run_streams_action(Session& session, const Options& options) {
   if (options.has("delete")) return delete_streams_groups(session, options, *groups);
   if (options.has("delete-offsets")) return delete_streams_offsets(session, options, groups->front());
   if (options.has("reset-offsets")) return reset_streams_offsets(session, options, *groups);
-  for (const std::string& id : *groups)
-    if (auto printed = print_streams_group(session, options, id); !printed) return printed;
-  return {};
+  return print_streams_groups(session, options, *groups);
 }
 
 // Returns the exit status.
