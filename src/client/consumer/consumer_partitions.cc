@@ -97,8 +97,9 @@ void Consumer::fetch_from(const GroupPartition& partition, FetchPosition positio
   const TopicWatch& topic = topics_.at(partition.topic);
   position.topic_id = topic.id();
   const bool is_start = position.offset == 0 && topic.was_recreated();
-  fetcher_.assign(partition, position, is_start ? FetchOptions::Reset::earliest : options_.fetch.reset);
-  if (paused_.contains(partition)) fetcher_.pause(partition.topic, partition.index);
+  const FetchOptions::Reset reset = is_start ? FetchOptions::Reset::earliest : options_.fetch.reset;
+  if (paused_.contains(partition)) return fetcher_.assign_paused(partition, position, reset);
+  fetcher_.assign(partition, position, reset);
 }
 
 // Only a definite "never committed" applies the reset policy.

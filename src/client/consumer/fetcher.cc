@@ -22,6 +22,13 @@ void Fetcher::assign(const GroupPartition& partition, FetchPosition position, Fe
   changed_.notify();
 }
 
+void Fetcher::assign_paused(const GroupPartition& partition, FetchPosition position, FetchOptions::Reset reset) {
+  drop_results(partition);
+  (assigned_[partition] = {.position = position, .reset = reset}).paused = true;
+  // Each wake-up looks at all partitions. Until resume(), this one needs at most a lookup of its position.
+  if (position.offset == no_offset || position.epoch != no_epoch) changed_.notify();
+}
+
 void Fetcher::unassign(const std::string& topic, std::int32_t partition) {
   const GroupPartition key{topic, partition};
   drop_results(key);

@@ -78,6 +78,8 @@ class Fetcher {
   void assign(std::string topic, std::int32_t partition, Offset position, Epoch epoch = no_epoch);
   // The same with its own reset policy. Nothing is fetched while the topic has another id than the position.
   void assign(const GroupPartition& partition, FetchPosition position, FetchOptions::Reset reset);
+  // The same, followed by pause().
+  void assign_paused(const GroupPartition& partition, FetchPosition position, FetchOptions::Reset reset);
   void unassign(const std::string& topic, std::int32_t partition);
   Offset position(const std::string& topic, std::int32_t partition) const;
   FetchPosition position(const GroupPartition& partition) const;
