@@ -11,12 +11,13 @@ from tests.harness.waiting import until
 from tests.sql.cuts.deployment import LIMIT_SECONDS, Layout
 from tests.sql.cuts.readers import postgres_session
 
-READ_SECONDS = 1
+READ_SECONDS, WARM_UP_SECONDS = 1, 2
 ROWS_PER_VIEW = 5000  # gives 2 and 20 views at the default sizes
 
 
 def read_cases(stack: contextlib.ExitStack, binary: str, rows: int) -> list[Case]:
     lab, size = reads.Lab(stack, Layout(binary, servers=1, partitions=1), rows), f"{rows:,} rows"
+    lab.measure(reads.READS["lookup"], WARM_UP_SECONDS)  # the first reads after a fill can be far slower
     milliseconds = functools.cache(lambda read: lab.measure(read, READ_SECONDS))
 
     def case(name: str, read: str) -> Case:
