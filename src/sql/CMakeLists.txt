@@ -39,7 +39,8 @@ highwater_module(sql/server COLD
     serde/cdc serde/datetime service/host service/registry_access sql/catalog sql/engine sql/formats sql/functions sql/plan sql/pull sql/runtime sql/syntax sql/types
     common/io sql/execution sql/pgwire sql/pgwire/catalog sql/shell streams/cuts streams/operators streams/runtime streams/state
   DEFINITIONS HIGHWATER_VERSION="${PROJECT_VERSION}"
-  HOT_FILES inserts object_splitter print result_writer streamed_results
+  HOT_FILES conditions inserts object_splitter open_queries postgres_.* prepared_queries print queries read_cut result_writer
+    streamed_results upstream
   ADMIN_FILES assertions connectors .*database_sources? definition_.* descriptions headless listings owner_routes queries_file source_.* topic_uses)
 highwater_module(sql/testing ADMIN
   DEPS common/foundation/crypto common/foundation/json serde/datetime sql/catalog sql/engine sql/execution sql/formats sql/plan sql/syntax

@@ -6,6 +6,13 @@
 
 namespace highwater::sql {
 
+std::vector<IndexPtr> Catalog::indexes_of(const std::string& view) const {
+  std::vector<IndexPtr> found;
+  for (const auto& [name, index] : indexes)
+    if (index->view == view) found.push_back(index);
+  return found;
+}
+
 SourcePtr Catalog::find_source(const std::string& name) const {
   const auto found = sources.find(name);
   return found == sources.end() ? nullptr : found->second;

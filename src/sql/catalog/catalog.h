@@ -9,6 +9,7 @@
 #include <string_view>
 #include <vector>
 
+#include "sql/catalog/index.h"
 #include "sql/catalog/source.h"
 #include "sql/expression/defined_function.h"
 #include "sql/syntax/parser.h"
@@ -39,7 +40,9 @@ struct Catalog {
   // By a topic that dropped materialized views have left: the last of them, with the columns of all.
   std::map<std::string, SourcePtr> dropped_views = {};
   std::map<std::string, std::shared_ptr<const DatabaseSource>> databases = {};  // of CREATE SOURCE ... FROM
+  std::map<std::string, IndexPtr> indexes = {};                                 // as "SCHEMA.NAME" outside public
 
+  std::vector<IndexPtr> indexes_of(const std::string& view) const;
   bool has_relation(const std::string& name) const { return sources.contains(name) || views.contains(name); }
   // Empty for public. A quoted name may have a dot of its own.
   std::string schema_of(const std::string& name) const;

@@ -231,6 +231,10 @@ bool changes_database(StatementKind kind) {
   return kind == StatementKind::create_database || kind == StatementKind::drop_database;
 }
 
+bool changes_index(StatementKind kind) {
+  return kind == StatementKind::create_index || kind == StatementKind::drop_index;
+}
+
 bool controls_queries(StatementKind kind) {
   return kind == StatementKind::terminate || kind == StatementKind::pause || kind == StatementKind::resume;
 }
@@ -431,7 +435,9 @@ std::vector<std::string> Engine::topics_named_by(const Statement& statement) con
 }
 
 SqlResult<Applied> Engine::apply(const Command& command) {
+  const bool had_indexes = !catalog_.indexes.empty();
   SqlResult<Applied> applied = apply_command(command);
+  if (had_indexes || !catalog_.indexes.empty()) follow_indexes();
   // A new source or query outdates nothing.
   if (command.statement.empty() || command.rebuilds || !applied || applied->replaces) note_table_changes();
   return applied;
@@ -480,6 +486,7 @@ SqlResult<Applied> Engine::dispatch(const Statement& statement, const Command& c
   if (kind == StatementKind::drop_view) return drop_view(statement);
   if (kind == StatementKind::rename_view) return rename_view(statement);
   if (changes_schema(kind)) return change_schema(statement, command);
+  if (changes_index(kind)) return kind == StatementKind::create_index ? create_index(statement) : drop_index(statement);
   if (kind == StatementKind::create_database) return create_database(statement, command);
   if (kind == StatementKind::drop_database) return drop_database(statement, command);
   if (kind == StatementKind::insert_select) {

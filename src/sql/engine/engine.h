@@ -104,6 +104,7 @@ struct PersistentQuery {
   std::set<std::string> inputs = {};                 // the sources and plain views that its statement names
   TableChange change = {};                           // of an input since it was planned
   bool is_frozen = false;                            // it takes no input, because the change would make its rows wrong
+  std::vector<IndexPtr> indexes = {};                // of its target; a successor has none yet
 
   // Of its sources and its target.
   std::vector<std::string> topics() const;
@@ -139,6 +140,8 @@ bool changes_view(StatementKind kind);
 bool changes_schema(StatementKind kind);
 // CREATE SOURCE ... FROM and DROP SOURCE.
 bool changes_database(StatementKind kind);
+// CREATE INDEX and DROP INDEX.
+bool changes_index(StatementKind kind);
 // TERMINATE, PAUSE and RESUME.
 bool controls_queries(StatementKind kind);
 // Whether the statement's name is that of a source, which may be a new one.
@@ -230,6 +233,11 @@ class Engine {
   SqlResult<Applied> rename_view(const Statement& statement);
   SqlResult<Applied> change_schema(const Statement& statement, const Command& command);
   void note_dropped_view(const Source& view);
+
+  // These are in indexes.cc.
+  SqlResult<Applied> create_index(const Statement& statement);
+  SqlResult<Applied> drop_index(const Statement& statement);
+  void follow_indexes();
 
   // These are in database_sources.cc.
   SqlResult<Applied> create_database(const Statement& statement, const Command& command);

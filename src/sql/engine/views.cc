@@ -413,6 +413,9 @@ SqlResult<Applied> Engine::rename_view(const Statement& statement) {
   }
   for (auto& [key, query] : changed.ended_views_)
     if (query.uses(name)) HW_TRY(renaming.apply_to(query));
+  for (auto& [key, index] : changed.catalog_.indexes)
+    if (index->view == name)
+      index = std::make_shared<Index>(Index{index->name, new_name, index->columns, index->is_unique, index->is_hash});
   renaming.move_entry(changed.catalog_.sources);
   renaming.move_entry(changed.catalog_.views);
   renaming.move_entry(changed.ended_views_);

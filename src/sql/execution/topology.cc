@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "sql/execution/fault_ledger.h"
+#include "sql/execution/index_order.h"
 #include "sql/execution/key_order.h"
 #include "sql/execution/pass_through.h"
 #include "sql/execution/scale_header.h"
@@ -24,6 +25,7 @@
 #include "sql/types/scales.h"
 #include "streams/operators/query.h"
 #include "streams/operators/topics.h"
+#include "streams/state/indexes.h"
 
 namespace highwater::sql {
 namespace {
@@ -238,6 +240,11 @@ SqlResult<Topology> persistent_topology(const Plan& plan, const Source& target, 
   }
   Topology topology = finish_topology(shared, QueryUse::persistent);
   topology.table = table ? table_view(plan, target, table->store, topology.graph) : shared_table;
+  if (table && target.is_view && !target.window) {
+    topology.table->indexes = std::make_shared<streams::IndexList>();
+    topology.table->version = stored_rows_version(plan, target);
+    streams::index_entries(topology.graph, topology.table->store, topology.table->indexes);
+  }
   if (table && table->source_store)
     topology.derived_table = table_view(plan, target, *table->source_store, topology.graph);
   return topology;

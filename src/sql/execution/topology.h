@@ -14,6 +14,10 @@
 #include "sql/formats/change_event_format.h"
 #include "sql/plan/plan.h"
 
+namespace highwater::streams {
+class IndexList;
+}
+
 namespace highwater::sql {
 
 class KeyOrder;
@@ -32,6 +36,9 @@ struct TableView {
   streams::Mapper read;
   // A faster way to the same Row. Null if the entries must be transformed.
   std::shared_ptr<const StoredColumns> columns = {};
+  // Only a materialized view has these two. See sql/execution/index_order.h.
+  std::shared_ptr<streams::IndexList> indexes = {};
+  std::string version = {};
 };
 
 struct Topology {

@@ -279,7 +279,9 @@ class Binder {
     if (!node && node.error().position.line == 0) node.error().position = expr.position;
     if (node) HW_TRY((*node)->type().check_limits(expr.position));
     if (node && expr.kind == ExprKind::cast && is_planner_cast(expr.type->name)) return node;
-    if (expr.kind == ExprKind::call && (expr.text == sort_key_function || expr.text == collate_function)) return node;
+    if (expr.kind == ExprKind::call &&
+        (expr.text == sort_key_function || expr.text == collate_function || is_parameter(expr)))
+      return node;
     if (node) node = with_result_precision(expr, *node, rules_);
     if (node && rules_.has_full_scales && contains_varying_scale((*node)->type()))
       node = unfilled_node(full_scales_node(*node), rules_);
@@ -705,6 +707,10 @@ class Binder {
       HW_ASSIGN(const NodePtr value, bind(*call.args[0]));
       if (value->type().is(TypeKind::float64)) return without_negative_zero(value);
       return sort_key_node(value, rules_);
+    }
+    if (is_parameter(call)) {
+      HW_ASSIGN(const NodePtr typed, bind(*call.args[1]));
+      return make_node(typed->type(), [](EvalFrame& frame) { return frame.fail("A parameter has no value"); });
     }
     if (call.text == collate_function && call.args.size() == 2) {
       HW_ASSIGN(const NodePtr value, bind(*call.args[0]));

@@ -58,35 +58,6 @@ std::string Arguments::encode() const {
   return bytes.substr(message_header_bytes);
 }
 
-std::string Call::encode() const {
-  std::string bytes;
-  {
-    MessageWriter out(bytes, static_cast<char>(kind));
-    out.text(statement).int32(static_cast<std::int64_t>(characters_before));
-    write_oids(out, parameter_types);
-    out.sized(arguments).sized(expected_columns);
-    write_properties(out, settings);
-    write_properties(out, properties);
-  }
-  return bytes;
-}
-
-std::optional<Call> Call::decode(std::string_view bytes) {
-  const std::optional<Message> message = first_message(bytes);
-  if (!message) return std::nullopt;
-  FieldReader in(message->body);
-  Call call{static_cast<Kind>(message->type),
-            std::string(in.text()),
-            in.uint32(),
-            read_oids(in),
-            std::string(in.sized().value_or("")),
-            std::string(in.sized().value_or("")),
-            read_properties(in),
-            read_properties(in)};
-  if (!in.is_complete() || call.kind > Kind::commit) return std::nullopt;
-  return call;
-}
-
 void write_properties(MessageWriter& out, const Properties& properties) {
   for (const auto& [name, value] : properties) out.text(name).text(value);
   out.text("");

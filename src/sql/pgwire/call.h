@@ -74,15 +74,12 @@ struct Call {
   std::vector<Oid> parameter_types = {};
   std::string arguments = {};         // see Arguments; empty before Bind
   std::string expected_columns = {};  // column_signature() of the description that the client relies on, if any
-  Properties settings = {};           // PostgreSQL's
-  Properties properties = {};         // the engine's
-  // The rest is for the host, and is not encoded.
+  std::shared_ptr<const Properties> settings = {};  // PostgreSQL's; null in a login
+  Properties properties = {};                       // the engine's
   Place place = Place::block;
   bool repeats_reads = false;           // all reads of its transaction use one cut
   std::shared_ptr<void> snapshot = {};  // of a fetch: see Reply::snapshot()
-
-  std::string encode() const;
-  static std::optional<Call> decode(std::string_view bytes);
+  bool is_prepared = false;             // by Parse, so that it is likely to come again
 };
 
 void write_properties(MessageWriter& out, const Properties& properties);

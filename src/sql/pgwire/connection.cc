@@ -422,12 +422,18 @@ class ServerConnection final : public Connection {
 
   void start(Portal& portal, Call::Kind kind, const Transfer& transfer) {
     const Prepared& statement = *portal.statement;
-    Properties settings = session_.settings();
-    if (portal.cursor) settings["timezone"] = portal.zone;
-    portal.reply =
-        host_.start({kind, statement.text, statement.characters_before, statement.parameter_types(), portal.arguments,
-                     portal.owes_description || !statement.has_rows() ? "" : statement.columns, std::move(settings),
-                     session_.properties(), transfer.place, transfer.repeats_reads, std::move(portal.snapshot)});
+    if (!call_settings_ || *call_settings_ != session_.settings())
+      call_settings_ = std::make_shared<const Properties>(session_.settings());
+    std::shared_ptr<const Properties> settings = call_settings_;
+    if (portal.cursor) {
+      const auto declared = std::make_shared<Properties>(*settings);
+      (*declared)["timezone"] = portal.zone;
+      settings = declared;
+    }
+    portal.reply = host_.start(
+        {kind, statement.text, statement.characters_before, statement.parameter_types(), portal.arguments,
+         portal.owes_description || !statement.has_rows() ? "" : statement.columns, std::move(settings),
+         session_.properties(), transfer.place, transfer.repeats_reads, std::move(portal.snapshot), !script_});
   }
 
   bool ends_batch() const { return !script_ || first_statement(script_->rest.view()).statement.empty(); }
@@ -468,7 +474,7 @@ class ServerConnection final : public Connection {
     const Prepared& statement = *portal.statement;
     std::string& reply = portal.received.tail();
     append_parameter_description(reply, statement.parameter_types());
-    HW_ASSIGN(PgTokens in, PgTokens::read(statement.text, max_session_tokens));
+    HW_ASSIGN(TokenList in, read_tokens(statement.text, max_session_tokens));
     if (statement.kind == StatementClass::show) return show(in, portal.arguments, reply);
     append_message(reply, 'n');
     if (statement.kind == StatementClass::empty) append_message(reply, 'I');
@@ -498,7 +504,7 @@ class ServerConnection final : public Connection {
     session_.is_in_block() ? host_.keep_changes(session_.deferred_changes()) : host_.end_transaction();
   }
 
-  PgResult<void> show(PgTokens& in, std::string_view bound, std::string& reply) const {
+  PgResult<void> show(TokenList& in, std::string_view bound, std::string& reply) const {
     HW_ASSIGN(const auto setting, session_.show(in));
     HW_ASSIGN(const Arguments arguments, Arguments::parse(bound));
     PgColumn columns[] = {{setting.first}};
@@ -509,27 +515,27 @@ class ServerConnection final : public Connection {
     return {};
   }
 
-  PgResult<std::string> release(PgTokens& in) {
+  PgResult<std::string> release(TokenList& in) {
     const bool closes = in.peek().is("close");
     const bool discards = in.take().is("discard");
     in.accept("prepare");
-    const PgToken& name = in.take();
+    const Token& name = in.take();
     HW_TRY(expect_end(in));
     if (closes && name.is("all")) {
       prepared_.close_portals();
       return "CLOSE CURSOR ALL";
     }
     if (closes) {
-      HW_TRY(prepared_.find_portal(name.value));
-      prepared_.close_portal(name.value);
+      HW_TRY(prepared_.find_portal(name.value()));
+      prepared_.close_portal(name.value());
       return "CLOSE CURSOR";
     }
     if (discards && name.is_any({"plans", "sequences", "temp", "temporary"}))
-      return name.is("temporary") ? "DISCARD TEMP" : "DISCARD " + upper_case(name.value);
+      return name.is("temporary") ? "DISCARD TEMP" : "DISCARD " + upper_case(name.value());
     if (!name.is("all")) {
       if (discards) return pg_error(sqlstate::syntax_error, "Write DISCARD ALL.");
-      HW_TRY(prepared_.find_statement(name.value));
-      prepared_.close_statement(name.value);
+      HW_TRY(prepared_.find_statement(name.value()));
+      prepared_.close_statement(name.value());
       return "DEALLOCATE";
     }
     prepared_.close_named_statements();
@@ -668,7 +674,8 @@ class ServerConnection final : public Connection {
   std::string out_;
   std::optional<Startup> startup_{std::in_place, host_, options_, input_, out_};  // until the login has succeeded
   SessionState session_;
-  Properties reported_;  // the settings as the client knows them
+  Properties reported_;                              // the settings as the client knows them
+  std::shared_ptr<const Properties> call_settings_;  // as of the last call
   PreparedObjects prepared_;
   std::optional<Script> script_;
   std::optional<Transfer> transfer_;  // no message is read meanwhile

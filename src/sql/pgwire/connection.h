@@ -38,7 +38,7 @@ class ConnectionHost {
  public:
   // For all later calls. If they are refused, a reply fails with sqlstate::invalid_password.
   virtual void set_credentials(std::string_view user, std::string_view password) = 0;
-  virtual std::unique_ptr<Reply> start(const Call& call) = 0;
+  virtual std::unique_ptr<Reply> start(Call call) = 0;
   // After the login.
   virtual PgResult<Admission> admit() = 0;
   virtual void cancel(std::string_view key) = 0;

@@ -11,7 +11,7 @@ namespace highwater::fuzz {
 
 static void try_as_parameter(std::string_view bytes) {
   using namespace sql::pg;
-  const PgTokens tokens = PgTokens::read("SELECT 1-$1 AS a", 9).value();
+  const sql::TokenList tokens = read_tokens("SELECT 1-$1 AS a", 9).value();
   for (const PgType& type : scalar_types()) {
     for (const sql::Oid oid : {type.oid, type.array}) {
       for (const Format format : {Format::text, Format::binary}) {
@@ -28,20 +28,20 @@ static void try_as_parameter(std::string_view bytes) {
 
 static void try_as_statement(std::string_view text) {
   using namespace sql::pg;
-  PgResult<PgTokens> tokens = PgTokens::read(text, 1000);
+  PgResult<sql::TokenList> tokens = read_tokens(text, 1000);
   sql::Oid types[3] = {};
   const auto translated = tokens ? translate_with_placeholders(*tokens, types) : std::unexpected(tokens.error());
   if (!translated) return;
   if (const auto parsed = sql::parse_statement({translated->text}))
     infer_parameter_types(*parsed, {}, {.is_postgres = true}, types);
   // Casts and the arrays of ANY and ALL are spelled anew.
-  for (std::size_t i = 0; tokens->peek(i).kind != PgToken::Kind::end; ++i)
-    if (tokens->peek(i).is("::") || tokens->peek(i).value.contains('{')) return;
+  for (std::size_t i = 0; tokens->peek(i).kind != sql::TokenKind::end; ++i)
+    if (tokens->peek(i).is("::") || tokens->peek(i).value().contains('{')) return;
   sql::Lexer lexer(translated->text);
   for (sql::Token token = lexer.next(); token.kind != sql::TokenKind::end; token = lexer.next()) {
     if (token.kind != sql::TokenKind::string) continue;
-    while (!tokens->at_end() && tokens->peek().kind != PgToken::Kind::string) tokens->take();
-    HW_CHECK(tokens->take().value == token.unquoted());
+    while (!tokens->at_end() && tokens->peek().kind != sql::TokenKind::string) tokens->take();
+    HW_CHECK(tokens->take().value() == token.unquoted());
   }
 }
 
@@ -60,7 +60,6 @@ static void run(ByteView input) {
       connection->cancel();
     }
   }
-  Call::decode(as_text(input));
   try_as_parameter(as_text(input));
   try_as_statement(as_text(input));
 }

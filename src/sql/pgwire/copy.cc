@@ -28,23 +28,26 @@ struct WrittenOptions {
   bool quotes_all = false;
 
   // Of the list in parentheses, or of the older syntax without them.
-  PgResult<void> read_option(PgTokens& in, bool is_listed) {
-    const std::string name = in.accept_all({"force", "quote"}) ? "force_quote" : in.take().value;
+  PgResult<void> read_option(TokenList& in, bool is_listed) {
+    const std::string name = in.accept_all({"force", "quote"}) ? "force_quote" : in.take().value();
     if (name == "format" || name == "csv" || name == "binary") {
-      const std::string format = name == "format" ? in.take().value : name;
+      const std::string format = name == "format" ? in.take().value() : name;
       if (format != "text" && format != "csv" && format != "binary")
         return pg_error(sqlstate::invalid_parameter_value, "The format of COPY must be text, csv or binary.");
       style = format == "text" ? Style::text : format == "csv" ? Style::csv : Style::binary;
     } else if (name == "header") {
       const bool has_value = is_listed && !in.peek().is_any({",", ")"});
-      HW_ASSIGN(const Value flag, decode_value(has_value ? in.take().value : "on", oids::boolean, Format::text));
+      HW_ASSIGN(const Value flag, decode_value(has_value ? in.take().value() : "on", oids::boolean, Format::text));
       has_header = flag.as_bool();
     } else if (name == "force_quote" && in.accept("*")) {
       quotes_all = true;
     } else if (name == "delimiter" || name == "quote" || name == "escape" || name == "null") {
       in.accept("as");
-      if (in.peek().kind != PgToken::Kind::string) return malformed_copy();
-      (name == "delimiter" ? delimiter : name == "quote" ? quote : name == "escape" ? escape : null) = in.take().value;
+      if (in.peek().kind != TokenKind::string) return malformed_copy();
+      (name == "delimiter" ? delimiter
+       : name == "quote"   ? quote
+       : name == "escape"  ? escape
+                           : null) = in.take().value();
     } else {
       return pg_error(sqlstate::not_supported,
                       "The options of COPY are FORMAT, HEADER, DELIMITER, NULL, QUOTE, ESCAPE and FORCE_QUOTE *.");
@@ -73,7 +76,7 @@ struct WrittenOptions {
 };
 
 // From TO on.
-PgResult<CopyOptions> read_copy_options(PgTokens& in) {
+PgResult<CopyOptions> read_copy_options(TokenList& in) {
   if (in.peek().is("from")) return pg_error(sqlstate::not_supported, "COPY FROM is not supported. Use INSERT.");
   if (!in.accept("to")) return malformed_copy();
   if (!in.accept("stdout") && !in.accept("stdin"))  // PostgreSQL takes either for the client
@@ -90,7 +93,7 @@ PgResult<CopyOptions> read_copy_options(PgTokens& in) {
   return options.checked();
 }
 
-PgResult<std::string> read_copied_table(PgTokens& in) {
+PgResult<std::string> read_copied_table(TokenList& in) {
   std::string table, columns;
   do {
     if (!in.peek().is_name()) return malformed_copy();
@@ -108,24 +111,24 @@ PgResult<std::string> read_copied_table(PgTokens& in) {
 
 PgResult<CopyStatement> parse_copy(std::string_view statement) {
   CopyStatement copy;
-  PgLexer lexer(statement);
+  Lexer lexer(statement, Spelling::postgres);
   lexer.next();
-  PgToken token = lexer.next();
+  Token token = lexer.next();
   if (token.is("(")) {
     token = lexer.next();
-    copy.offset = token.offset;
+    copy.offset = token.offset_in(statement);
     if (token.is_any({"insert", "update", "delete"}))
       return pg_error(sqlstate::not_supported, "COPY of INSERT, UPDATE or DELETE is not supported.");
     if (!token.is_any({"select", "with", "values", "("})) return malformed_copy();
     for (std::size_t depth = 0; depth > 0 || !token.is(")"); token = lexer.next()) {
-      if (token.kind == PgToken::Kind::end) return malformed_copy();
+      if (token.kind == TokenKind::end) return malformed_copy();
       if (token.is("(")) ++depth;
       if (token.is(")")) --depth;
     }
-    copy.query = statement.substr(copy.offset, token.offset - copy.offset);
+    copy.query = statement.substr(copy.offset, token.offset_in(statement) - copy.offset);
     token = lexer.next();
   }
-  HW_ASSIGN(PgTokens in, PgTokens::read(statement.substr(token.offset), max_copy_tokens));
+  HW_ASSIGN(TokenList in, read_tokens(statement.substr(token.offset_in(statement)), max_copy_tokens));
   if (copy.query.empty()) {
     HW_ASSIGN(copy.query, read_copied_table(in));
   }

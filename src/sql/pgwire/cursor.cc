@@ -22,7 +22,7 @@ std::unexpected<PgError> moves_backward() {
       "A cursor can only move forward. SCROLL, BACKWARD, PRIOR, LAST and reading a row again are not supported.");
 }
 
-PgResult<std::int64_t> take_count(PgTokens& in) {
+PgResult<std::int64_t> take_count(TokenList& in) {
   const bool is_negative = in.accept("-");
   in.accept("+");
   const std::optional<std::int64_t> count = whole_number<std::int64_t>(in.take().text);
@@ -145,11 +145,11 @@ PgResult<DeclareStatement> parse_declare(std::string_view statement) {
   const auto malformed = [] {
     return pg_error(sqlstate::syntax_error, "Write DECLARE name [NO SCROLL] CURSOR [WITH HOLD] FOR SELECT ...");
   };
-  PgLexer lexer(statement);
+  Lexer lexer(statement, Spelling::postgres);
   lexer.next();
-  PgToken token = lexer.next();
-  if (!token.is_name() || token.value.empty()) return malformed();
-  DeclareStatement declare{{token.value}};
+  Token token = lexer.next();
+  if (!token.is_name() || token.value().empty()) return malformed();
+  DeclareStatement declare{{token.value()}};
   for (token = lexer.next(); !token.is("cursor"); token = lexer.next()) {
     if (token.is("scroll")) return moves_backward();
     if (token.is("no") ? !lexer.next().is("scroll") : !token.is_any({"binary", "insensitive", "asensitive"}))
@@ -161,22 +161,22 @@ PgResult<DeclareStatement> parse_declare(std::string_view statement) {
     if (!lexer.next().is("hold")) return malformed();
     token = lexer.next();
   }
-  const PgToken first = lexer.next();
+  const Token first = lexer.next();
   if (!token.is("for") || !first.is_any({"select", "with", "values", "table", "("})) return malformed();
-  declare.offset = first.offset;
+  declare.offset = first.offset_in(statement);
   return declare;
 }
 
 PgResult<Fetch> parse_fetch(std::string_view statement) {
-  HW_ASSIGN(PgTokens in, PgTokens::read(statement, max_fetch_tokens));
+  HW_ASSIGN(TokenList in, read_tokens(statement, max_fetch_tokens));
   Fetch fetch{.is_move = in.take().is("move")};
   // The last word is the name, also if it is a keyword.
-  const auto accept = [&](std::string_view word) { return in.peek(1).kind != PgToken::Kind::end && in.accept(word); };
+  const auto accept = [&](std::string_view word) { return in.peek(1).kind != TokenKind::end && in.accept(word); };
   if (accept("prior") || accept("backward") || accept("last")) return moves_backward();
   if (accept("first")) {
     fetch.direction = Direction::absolute;
   } else if (!accept("next")) {
-    if (!accept("forward") && (in.peek().is_any({"absolute", "relative"}) && in.peek(1).kind != PgToken::Kind::end))
+    if (!accept("forward") && (in.peek().is_any({"absolute", "relative"}) && in.peek(1).kind != TokenKind::end))
       fetch.direction = in.take().is("absolute") ? Direction::absolute : Direction::relative;
     if (fetch.direction == Direction::forward && accept("all")) {
       fetch.count = INT64_MAX;
@@ -186,7 +186,7 @@ PgResult<Fetch> parse_fetch(std::string_view statement) {
   }
   if (!in.accept("from")) in.accept("in");
   if (!in.peek().is_name()) return pg_error(sqlstate::syntax_error, "FETCH and MOVE need the name of a cursor.");
-  fetch.cursor = in.take().value;
+  fetch.cursor = in.take().value();
   HW_TRY(expect_end(in));
   return fetch;
 }

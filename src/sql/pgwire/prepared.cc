@@ -72,7 +72,7 @@ PgResult<PreparedPtr> PreparedObjects::take_statement(Script& script) {
   const ScriptPart part = first_statement(window);
   const std::size_t end = part.offset + part.statement.size();
   if (end > max_statement_bytes ||
-      (window.size() < script.rest.view().size() && !PgLexer(window.substr(end)).next().is(";")))
+      (window.size() < script.rest.view().size() && !Lexer(window.substr(end), Spelling::postgres).next().is(";")))
     return pg_error(sqlstate::program_limit,
                     fmt::format("The statement is longer than {} bytes.", max_statement_bytes));
   auto statement = std::make_shared<Prepared>(prepared_bytes_);
@@ -81,7 +81,7 @@ PgResult<PreparedPtr> PreparedObjects::take_statement(Script& script) {
   statement->parameters = part.parameters;
   if (!part.statement.empty()) script.characters_before += count_characters(window.substr(0, part.offset));
   statement->characters_before = script.characters_before;
-  const PgToken first = PgLexer(part.statement).next();
+  const Token first = Lexer(part.statement, Spelling::postgres).next();
   if (first.is_any({"fetch", "move"})) {
     HW_ASSIGN(statement->fetch, parse_fetch(part.statement));
   } else if (first.is("declare")) {

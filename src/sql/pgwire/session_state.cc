@@ -12,32 +12,32 @@ namespace {
 constexpr std::size_t max_savepoints = 1000;
 constexpr std::size_t savepoint_bytes = 8 << 10;
 
-std::unexpected<PgError> unexpected_token(const PgTokens& in) {
+std::unexpected<PgError> unexpected_token(const TokenList& in) {
   return pg_error(sqlstate::syntax_error, in.at_end()
                                               ? "Syntax error: the statement ends too early."
                                               : fmt::format("Syntax error at '{}'.", in.peek().text.substr(0, 60)));
 }
 
-std::string take_setting_name(PgTokens& in) {
+std::string take_setting_name(TokenList& in) {
   if (in.accept_all({"time", "zone"})) return "timezone";
   if (in.accept_all({"transaction", "isolation", "level"})) return "transaction_isolation";
   if (in.accept_all({"session", "authorization"})) return "session_authorization";
   if (in.accept_all({"xml", "option"})) return "xmloption";
   if (in.accept("names")) return "client_encoding";
   if (in.accept("schema")) return "search_path";
-  std::string name = in.take().value;
-  while (in.accept(".")) name += '.' + in.take().value;
+  std::string name = in.take().value();
+  while (in.accept(".")) name += '.' + in.take().value();
   return lower_case(name);
 }
 
-std::string take_setting_value(PgTokens& in) {
-  const std::string sign = in.peek().is_any({"-", "+"}) ? in.take().value : "";
-  return sign + in.take().value;
+std::string take_setting_value(TokenList& in) {
+  const std::string sign = in.peek().is_any({"-", "+"}) ? in.take().value() : "";
+  return sign + in.take().value();
 }
 
 // After SET TIME ZONE INTERVAL. In the name of a zone, the sign is the opposite.
-PgResult<std::string> take_zone_offset(PgTokens& in) {
-  std::string offset = in.take().value;
+PgResult<std::string> take_zone_offset(TokenList& in) {
+  std::string offset = in.take().value();
   if (!in.accept_all({"hour", "to", "minute"}) && !in.accept("hour") && !offset.contains(':'))
     return unexpected_token(in);
   const bool is_west = offset.starts_with('-');
@@ -50,16 +50,16 @@ PgResult<std::string> take_zone_offset(PgTokens& in) {
 
 }  // namespace
 
-PgResult<void> expect_end(const PgTokens& in) { return in.at_end() ? PgResult<void>() : unexpected_token(in); }
+PgResult<void> expect_end(const TokenList& in) { return in.at_end() ? PgResult<void>() : unexpected_token(in); }
 
 PgResult<StatementClass> classify(std::string_view statement) {
   using enum StatementClass;
-  PgLexer lexer(statement);
-  const PgToken first = lexer.next();
-  const PgToken second = lexer.next();
-  if (first.kind == PgToken::Kind::end) return empty;
+  Lexer lexer(statement, Spelling::postgres);
+  const Token first = lexer.next();
+  const Token second = lexer.next();
+  if (first.kind == TokenKind::end) return empty;
   if (first.is_any({"commit", "rollback"}) && second.is("prepared"))
-    return pg_error(sqlstate::not_supported, upper_case(first.value) + " PREPARED is not supported.");
+    return pg_error(sqlstate::not_supported, upper_case(first.value()) + " PREPARED is not supported.");
   if (first.is("set") && second.is("constraints") && !lexer.next().is_any({"=", "to"}))
     return pg_error(sqlstate::not_supported, "SET CONSTRAINTS is not supported.");
   if (first.is_any({"commit", "end", "rollback", "abort"})) return ends_block;
@@ -68,20 +68,21 @@ PgResult<StatementClass> classify(std::string_view statement) {
     return session;
   if (first.is_any({"deallocate", "discard", "close"})) return release;
   // No listing of the engine has an underscore.
-  if (first.is("show") && (second.value.contains('_') || second.is_any({"time", "transaction", "session"}) ||
-                           lexer.next().is(".") || is_setting(lower_case(second.value))))
+  if (first.is("show") && (second.value().contains('_') || second.is_any({"time", "transaction", "session"}) ||
+                           lexer.next().is(".") || is_setting(lower_case(second.value()))))
     return show;
   if (first.is_any({"prepare", "execute", "listen", "notify", "print", "define", "undefine"}))
-    return pg_error(sqlstate::not_supported, upper_case(first.value) + " is not supported over PostgreSQL's protocol.");
+    return pg_error(sqlstate::not_supported,
+                    upper_case(first.value()) + " is not supported over PostgreSQL's protocol.");
   return first.is_any({"create", "drop", "alter", "insert", "delete", "terminate", "pause", "resume"}) ? change : read;
 }
 
 bool changes_rows(std::string_view statement) {
-  PgLexer lexer(statement);
-  PgToken token = lexer.next();
+  Lexer lexer(statement, Spelling::postgres);
+  Token token = lexer.next();
   if (!token.is("insert")) return token.is("delete");
-  while (token.kind != PgToken::Kind::end && !token.is("select")) token = lexer.next();
-  return token.kind == PgToken::Kind::end;
+  while (token.kind != TokenKind::end && !token.is("select")) token = lexer.next();
+  return token.kind == TokenKind::end;
 }
 
 char SessionState::status() const {
@@ -140,8 +141,8 @@ PgResult<void> SessionState::check_allowed(StatementClass statement) const {
   return {};
 }
 
-PgResult<std::string> SessionState::run(PgTokens& in) {
-  std::string tag = in.peek().is("start") ? "START TRANSACTION" : upper_case(in.peek().value);
+PgResult<std::string> SessionState::run(TokenList& in) {
+  std::string tag = in.peek().is("start") ? "START TRANSACTION" : upper_case(in.peek().value());
   if (in.accept("begin") || in.accept("start")) {
     HW_TRY(begin(in));
   } else if (in.accept("savepoint")) {
@@ -165,7 +166,7 @@ PgResult<std::string> SessionState::run(PgTokens& in) {
   return tag;
 }
 
-PgResult<void> SessionState::begin(PgTokens& in) {
+PgResult<void> SessionState::begin(TokenList& in) {
   if (!in.accept("work")) in.accept("transaction");
   if (is_in_block()) return set_modes(in, Scope::block);
   // The block includes the earlier statements of its batch.
@@ -176,7 +177,7 @@ PgResult<void> SessionState::begin(PgTokens& in) {
   return result;
 }
 
-PgResult<std::string> SessionState::end(PgTokens& in) {
+PgResult<std::string> SessionState::end(TokenList& in) {
   const bool wants_commit = in.take().is_any({"commit", "end"});
   if (!in.accept("work")) in.accept("transaction");
   if (!wants_commit && in.accept("to")) {
@@ -205,9 +206,9 @@ void SessionState::leave_block() {
   settings_ = lasting_;
 }
 
-PgResult<void> SessionState::add_savepoint(PgTokens& in) {
+PgResult<void> SessionState::add_savepoint(TokenList& in) {
   if (!in.peek().is_name()) return unexpected_token(in);
-  const std::string& name = in.take().value;
+  const std::string name = in.take().value();
   HW_TRY(expect_end(in));
   if (!is_in_block()) return pg_error(sqlstate::no_transaction, "A savepoint needs a transaction block.");
   if (savepoints_.size() > max_savepoints || name.size() > 256)
@@ -216,9 +217,9 @@ PgResult<void> SessionState::add_savepoint(PgTokens& in) {
   return {};
 }
 
-PgResult<std::size_t> SessionState::find_savepoint(PgTokens& in) const {
+PgResult<std::size_t> SessionState::find_savepoint(TokenList& in) const {
   in.accept("savepoint");
-  const std::string& name = in.take().value;
+  const std::string name = in.take().value();
   HW_TRY(expect_end(in));
   for (std::size_t count = savepoints_.size(); count > 1; --count)
     if (savepoints_[count - 1].name == name) return count - 1;
@@ -246,7 +247,7 @@ std::string SessionState::Changes::text_since(Changes earlier) const {
   return counts.empty() ? "" : "Earlier statements cannot be rolled back." + counts;
 }
 
-PgResult<void> SessionState::set(PgTokens& in) {
+PgResult<void> SessionState::set(TokenList& in) {
   if (in.accept_all({"session", "characteristics", "as", "transaction"})) return set_modes(in, Scope::session);
   const bool has_session_scope = !in.peek(1).is("authorization") && in.accept("session");
   const Scope scope = !has_session_scope && in.accept("local") ? Scope::block : Scope::session;
@@ -268,12 +269,12 @@ PgResult<void> SessionState::set(PgTokens& in) {
   return assign(name, value, scope);
 }
 
-PgResult<void> SessionState::set_modes(PgTokens& in, Scope scope) {
+PgResult<void> SessionState::set_modes(TokenList& in, Scope scope) {
   const std::string prefix = scope == Scope::session ? "default_transaction_" : "transaction_";
   while (!in.at_end()) {
     if (in.accept_all({"isolation", "level"})) {
-      std::string level = in.take().value;
-      if (level != "serializable") level += ' ' + in.take().value;
+      std::string level = in.take().value();
+      if (level != "serializable") level += ' ' + in.take().value();
       HW_TRY(assign(prefix + "isolation", level, scope));
     } else if (in.peek(1).is_any({"only", "write"}) && in.accept("read")) {
       HW_TRY(assign(prefix + "read_only", in.take().is("only") ? "on" : "off", scope));
@@ -309,7 +310,7 @@ PgResult<void> SessionState::apply(const SettingChange& change) {
   return assign(change.name, change.value, change.is_local ? Scope::block : Scope::session);
 }
 
-PgResult<std::pair<std::string, std::string>> SessionState::show(PgTokens& in) const {
+PgResult<std::pair<std::string, std::string>> SessionState::show(TokenList& in) const {
   in.take();
   const std::string name = take_setting_name(in);
   HW_TRY(expect_end(in));

@@ -14,7 +14,7 @@
 
 #include "common/foundation/base/properties.h"
 #include "sql/pgwire/call.h"
-#include "sql/pgwire/tokens.h"
+#include "sql/syntax/token_list.h"
 
 namespace highwater::sql::pg {
 
@@ -70,9 +70,9 @@ class SessionState {
   std::string remaining_changes() const { return changes_.text_since({}); }
 
   // For the classes `session` and `ends_block`. Returns the command tag.
-  PgResult<std::string> run(PgTokens& in);
+  PgResult<std::string> run(TokenList& in);
   // Returns the name and the value.
-  PgResult<std::pair<std::string, std::string>> show(PgTokens& in) const;
+  PgResult<std::pair<std::string, std::string>> show(TokenList& in) const;
   void reset();
   PgResult<void> apply(const SettingChange& change);
   // Whether SET LOCAL or the like was used outside a block, where it lasts until ReadyForQuery.
@@ -93,14 +93,14 @@ class SessionState {
     Properties settings, lasting;
   };
 
-  PgResult<void> begin(PgTokens& in);
-  PgResult<std::string> end(PgTokens& in);
-  PgResult<void> add_savepoint(PgTokens& in);
-  PgResult<std::size_t> find_savepoint(PgTokens& in) const;
+  PgResult<void> begin(TokenList& in);
+  PgResult<std::string> end(TokenList& in);
+  PgResult<void> add_savepoint(TokenList& in);
+  PgResult<std::size_t> find_savepoint(TokenList& in) const;
   PgResult<void> roll_back(std::size_t savepoint);
   PgResult<void> refuse_to_undo(Changes earlier);
-  PgResult<void> set(PgTokens& in);
-  PgResult<void> set_modes(PgTokens& in, Scope scope);
+  PgResult<void> set(TokenList& in);
+  PgResult<void> set_modes(TokenList& in, Scope scope);
   PgResult<void> check_mode_change(const std::string& name, const std::string& value) const;
   // Without a value, the initial one.
   PgResult<void> assign(const std::string& name, const std::optional<std::string>& value, Scope scope);
@@ -118,6 +118,6 @@ class SessionState {
 };
 
 // Fails if tokens are left.
-PgResult<void> expect_end(const PgTokens& in);
+PgResult<void> expect_end(const TokenList& in);
 
 }  // namespace highwater::sql::pg

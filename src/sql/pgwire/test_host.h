@@ -44,8 +44,8 @@ struct TestHost final : ConnectionHost {
     append_message(out, committed_message);
   }
 
-  std::unique_ptr<Reply> start(const Call& call) override {
-    last = Call::decode(call.encode()).value();
+  std::unique_ptr<Reply> start(Call call) override {
+    last = call;
     holds_cut = holds_cut || call.repeats_reads;
     auto reply = std::make_unique<FixedReply>();
     if (call.statement.contains("wait")) return reply;

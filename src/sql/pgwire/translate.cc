@@ -89,6 +89,18 @@ std::string constant_text(const Value& value, Oid oid) {
   return fmt::format("CAST({} AS {})", text, name);
 }
 
+PgResult<Value> widened_value(const Value& value, Oid from, Oid to) {
+  const PgType* element = find_element(to);
+  if ((element != nullptr ? element->oid : to) != oids::uuid || value.is_null()) return value;
+  std::string text;
+  HW_TRY(encode_value(text, value, from, Format::text));
+  return decode_value(text, to, Format::text);
+}
+
+std::string with_own_type(const std::string& constant, Oid type) {
+  return fmt::format("CAST({} AS {})", constant, type_text(type));
+}
+
 // The value is not NULL.
 PgResult<std::string> interval_text(const Parameter& value) {
   if (value.format == Format::text) {
@@ -132,31 +144,36 @@ std::string column_name_of(const ExprPtr& expr, const Translation& translation) 
 class Translator {
  public:
   // With `inferred`, which is `types`, it writes placeholders.
-  Translator(PgTokens in, std::span<const Oid> types, std::span<const Parameter> values, std::span<Oid> inferred,
+  Translator(TokenList in, std::span<const Oid> types, std::span<const Parameter> values, std::span<Oid> inferred,
              TimeZone zone)
       : in_(std::move(in)), types_(types), values_(values), inferred_(inferred), zone_(std::move(zone)) {
     is_query_ = in_.peek().is_any({"select", "with", "("}) || in_.peek(1).is_any({"materialized", "view"}) ||
                 in_.peek(3).is_any({"materialized", "view"});
     for (std::size_t i = 0; in_.peek(i).kind != end; ++i) {
       has_with_ = has_with_ || in_.peek(i).is("with");
-      if (at_dotted_name(i) && !in_.peek(i + 3).is(".")) qualified_.emplace(in_.peek(i).value, in_.peek(i + 2).value);
+      if (at_dotted_name(i) && !in_.peek(i + 3).is("."))
+        qualified_.emplace(in_.peek(i).value(), in_.peek(i + 2).value());
     }
     // These name connectors, their settings and topics.
     keeps_case_ = in_.peek().is("assert") || (in_.peek().is_any({"drop", "describe"}) && in_.peek(1).is("connector")) ||
                   (in_.peek().is("create") && in_.peek(1).is_any({"source", "sink"}) && in_.peek(2).is("connector"));
   }
 
+  void open_parameters() { opens_parameters_ = true; }
+
   PgResult<Translation> run() {
     for (std::size_t copied = 0; !in_.at_end();) {
-      const std::size_t offset = in_.peek().offset;
+      const std::size_t offset = in_.peek().offset_in(in_.statement());
       const std::string_view gap = in_.statement().substr(copied, offset - copied);
       out_.text += gap.contains("/*") ? " " : gap;  // the engine's comments do not nest
       out_.offsets.emplace_back(out_.text.size(), offset);
       const std::size_t first = in_.position();
-      const bool is_parameter = in_.peek().kind == parameter, is_string = in_.peek().kind == string;
+      const bool is_value = in_.peek().kind == parameter, is_string = in_.peek().kind == string;
+      const std::size_t open = out_.open.size();
       const PgResult<std::string> text = next();
       if (!text) return pg_error(text.error().code, text.error().text, offset);
-      if (is_parameter || (is_string && in_.position() > first + 1)) note_constant(first, *text);
+      if (out_.open.size() == open) note_written_values(first);
+      if (is_value || (is_string && in_.position() > first + 1)) note_constant(first, *text);
       out_.text += *text;
       if (out_.text.size() >= max_statement_bytes)
         return pg_error(
@@ -166,14 +183,15 @@ class Translator {
       const bool is_name = previous_.is_any({".", "as"}) && row_count_depth_ < 0;
       previous_ = in_.take();
       if (!is_name) note_row_count();
-      copied = previous_.offset + previous_.text.size();
+      if (opens_parameters_) note_clause(is_name);
+      copied = previous_.offset_in(in_.statement()) + previous_.text.size();
     }
     out_.text += ';';
     return std::move(out_);
   }
 
  private:
-  using enum PgToken::Kind;
+  using enum TokenKind;
 
   struct Constant {
     Oid type;
@@ -193,10 +211,24 @@ class Translator {
     constants_end_ = out_.text.size() + text.size();
   }
 
+  void note_written_values(std::size_t first) {
+    const std::size_t after = in_.position();
+    for (in_.seek(first); in_.position() < after; in_.take())
+      if (in_.peek().kind == parameter) out_.written.insert(in_.peek().parameter_index());
+  }
+
+  // It only guesses, since the planner refuses a parameter that is not in the condition of a scan.
+  void note_clause(bool is_name) {
+    if (previous_.is("(")) in_where_.push_back(in_where_.back());
+    if (previous_.is(")") && in_where_.size() > 1) in_where_.pop_back();
+    if (!is_name && previous_.is_any({"where", "select", "group", "having", "by", "limit", "offset", "on"}))
+      in_where_.back() = previous_.is("where");
+  }
+
   // Follows the expression after LIMIT, OFFSET or FETCH FIRST, in which the parser accepts only constants.
   void note_row_count() {
     const bool continues =
-        previous_.kind == number || previous_.kind == parameter || previous_.kind == string ||
+        previous_.is_number() || previous_.kind == parameter || previous_.kind == string ||
         previous_.is_any({"(",       ")",        "+",       "-",        "*",        "/",    "::",   "cast",
                           "as",      "int",      "integer", "bigint",   "smallint", "int2", "int4", "int8",
                           "numeric", "coalesce", "nullif",  "greatest", "least",    "null", "case"}) ||
@@ -204,8 +236,7 @@ class Translator {
                                                    "false", "=", "<>", "!=", "<", "<=", ">", ">="}));
     // Only LIMIT is reserved; the others may be columns.
     if (previous_.is("limit") || (previous_.is_any({"offset", "first", "next"}) && in_.peek().kind == parameter) ||
-        (previous_.is("offset") &&
-         (in_.peek().kind == number || in_.peek().is_any({"(", "case", "cast", "coalesce"})))) {
+        (previous_.is("offset") && (in_.peek().is_number() || in_.peek().is_any({"(", "case", "cast", "coalesce"})))) {
       row_count_depth_ = 0;
     } else if (!continues || row_count_depth_ < 0) {
       row_count_depth_ = -1;
@@ -217,20 +248,20 @@ class Translator {
   // The engine would take these words for a name or an alias.
   std::optional<std::string> take_keyword() {
     if (!is_query_) return std::nullopt;
-    const auto is_plain_name = [](const PgToken& token) {
-      return token.kind == quoted_name || (token.kind == word && !is_reserved(upper_case(token.value)));
+    const auto is_plain_name = [](const Token& token) {
+      return token.kind == quoted_identifier || (token.kind == word && !is_reserved(upper_case(token.value())));
     };
-    const bool follows_operand = is_plain_name(previous_) || previous_.kind == string || previous_.kind == number ||
+    const bool follows_operand = is_plain_name(previous_) || previous_.kind == string || previous_.is_number() ||
                                  previous_.kind == parameter || previous_.is_any({")", "]", "null", "end"});
     if (follows_operand && in_.peek().is_any({"isnull", "notnull"}))
       return in_.take().is("isnull") ? "IS NULL" : "IS NOT NULL";
     if (in_.accept_all({"exists", "(", "select", "from"})) return "EXISTS (SELECT 1 FROM";
     // These two change nothing.
-    const PgToken& next = in_.peek(1);
+    const Token& next = in_.peek(1);
     const bool precedes_name =
         is_plain_name(next) && !next.is_any({"emit", "order", "offset", "union", "intersect", "except"});
     if (previous_.is_any({"from", "join"}) && precedes_name && in_.accept("only")) return " ";
-    const bool precedes_value = precedes_name || next.kind == number || next.kind == string || next.is("*");
+    const bool precedes_value = precedes_name || next.is_number() || next.kind == string || next.is("*");
     if (previous_.is_any({"select", "("}) && precedes_value && in_.accept("all")) return " ";
     return std::nullopt;
   }
@@ -250,7 +281,7 @@ class Translator {
       return ' ' + op + ' ';
     }
     if (std::optional<std::string> text = take_keyword()) return *text;
-    if (at_reserved_name()) return quote_identifier(upper_case(in_.take().value));
+    if (at_reserved_name()) return quote_identifier(upper_case(in_.take().value()));
     if (at_array_comparison()) return array_comparison();
     if (in_.peek().kind == parameter && previous_.is_any({"escape", "to", "both", "leading", "trailing"}))
       return bare_string();
@@ -267,7 +298,7 @@ class Translator {
       in_.take();
       return " ";
     }
-    const PgToken& token = in_.take();
+    const Token& token = in_.take();
     if (token.is_any({"(", ")", "select"})) is_in_list_ = token.is("(") && previous_.is("in");
     if (token.is("[")) brackets_.push_back(false);
     if (token.is("@>")) return " @>";  // the engine's names may end with @
@@ -298,9 +329,9 @@ class Translator {
     if (keeps_case_ || previous_.is(".") || !at_dotted_name(0)) return std::nullopt;
     for (const std::size_t schema : {0U, 2U}) {
       if (!at_dotted_name(schema)) break;
-      const std::string& name = in_.peek(schema).value;
-      const PgToken& after = in_.peek(schema + 3);
-      if (name != "public" && !(after.is(".") && qualified_.contains({name, in_.peek(schema + 2).value}))) continue;
+      const std::string name = in_.peek(schema).value();
+      const Token& after = in_.peek(schema + 3);
+      if (name != "public" && !(after.is(".") && qualified_.contains({name, in_.peek(schema + 2).value()}))) continue;
       // Without its schema, the name could be one that WITH defines.
       const bool stays = has_with_ && previous_.is_any({"from", "join", "only", ",", "("}) && !after.is_any({".", "("});
       in_.seek(in_.position() + schema + 2);
@@ -311,11 +342,11 @@ class Translator {
 
   // Only a system table keeps the schema of the system.
   bool at_schema() const {
-    const PgToken& name = in_.peek();
+    const Token& name = in_.peek();
     if (keeps_case_ || !name.is_name() || !in_.peek(1).is(".") || !in_.peek(2).is_name()) return false;
     const bool may_be_table = !in_.peek(3).is_any({".", "("});
-    if (name.value == "information_schema") return !may_be_table;
-    return name.value == "pg_catalog" && !(may_be_table && in_.peek(2).value.starts_with("pg_"));
+    if (name.value() == "information_schema") return !may_be_table;
+    return name.value() == "pg_catalog" && !(may_be_table && in_.peek(2).value().starts_with("pg_"));
   }
 
   // The name keeps its case.
@@ -323,7 +354,7 @@ class Translator {
     if (!in_.peek().is("collate") || previous_.is_any({".", "as"})) return std::nullopt;
     const std::size_t at = in_.peek(1).is_name() && in_.peek(2).is(".") ? 3 : 1;
     if (!in_.peek(at).is_name()) return std::nullopt;
-    const std::string name = in_.peek(at).value;
+    const std::string name = in_.peek(at).value();
     // psql writes that after its patterns, which must stay literals.
     const bool is_needless = name == "default" && previous_.kind == string;
     in_.seek(in_.position() + at + 1);
@@ -333,7 +364,7 @@ class Translator {
   // After a dot, and as the alias of a column, PostgreSQL takes any word for a name.
   bool at_reserved_name() const {
     if (keeps_case_ || in_.peek().kind != word || !previous_.is_any({".", "as"}) ||
-        !is_reserved(upper_case(in_.peek().value)))
+        !is_reserved(upper_case(in_.peek().value())))
       return false;
     return previous_.is(".") || in_.peek(1).kind == end || in_.peek(1).is_any({",", ")", "from"});
   }
@@ -359,25 +390,25 @@ class Translator {
 
   // Drivers that write values into the statement use casts that the engine lacks or reads differently.
   PgResult<std::string> string_literal() {
-    const PgToken& token = in_.take();
+    const Token& token = in_.take();
     // In DATE '2024-09-08'::timestamptz, the cast applies to the date.
     if (previous_.is_any({"date", "time", "timestamp", "timestamptz", "interval", "zone"}))
-      return ' ' + quote_string(token.value);
-    const bool has_unit = token.value.find_first_not_of(" +-.0123456789") != std::string::npos;
+      return ' ' + quote_string(token.value());
+    const bool has_unit = token.value().find_first_not_of(" +-.0123456789") != std::string::npos;
     if (has_unit && !in_.peek(2).is("[") && in_.accept_all({"::", "interval"}))
-      return " INTERVAL " + quote_string(token.value) + ' ';
+      return " INTERVAL " + quote_string(token.value()) + ' ';
     // The engine would cast the result of the arrow.
     if (trimmed(out_.text).ends_with("->") || trimmed(out_.text).ends_with("->>")) in_.accept_all({"::", "text"});
     const std::size_t after = in_.position();
     if (const std::optional<Oid> type = take_cast();
         type && type != oids::text && !has_objects(*type) && !has_intervals(*type) && !would_name_case(*type)) {
-      const PgResult<Value> value = decode_value(token.value, *type, Format::text, zone_);
+      const PgResult<Value> value = decode_value(token.value(), *type, Format::text, zone_);
       if (value) return ' ' + operand_text({*type, *value}, true);
       if (!Type(kind_of(*type)).is_temporal()) return std::unexpected(value.error());
     }
     in_.seek(after);
     // Two strings in a row must not become one.
-    return (out_.text.ends_with('\'') ? " " : "") + quote_string(token.value);
+    return (out_.text.ends_with('\'') ? " " : "") + quote_string(token.value());
   }
 
   // After a parameter: whether it is all of one side, and a literal without a type all of the other.
@@ -415,12 +446,7 @@ class Translator {
   }
 
   static PgResult<Constant> widened(const Constant& constant, Oid type) {
-    const PgType* element = find_element(type);
-    if ((element != nullptr ? element->oid : type) != oids::uuid || constant.value.is_null())
-      return Constant{type, constant.value};
-    std::string text;
-    HW_TRY(encode_value(text, constant.value, constant.type, Format::text));
-    HW_ASSIGN(const Value value, decode_value(text, type, Format::text));
+    HW_ASSIGN(const Value value, widened_value(constant.value, constant.type, type));
     return Constant{type, value};
   }
 
@@ -467,16 +493,27 @@ class Translator {
     const std::size_t start = in_.position();
     HW_ASSIGN(const Constant constant, take_parameter());
     if (constant.type == oids::unspecified) return fmt::format(" `${}` ", number);
-    return ' ' + operand_text(constant, in_.position() > start + 1);
+    const bool has_cast = in_.position() > start + 1;
+    if (!opens_parameters_ || !in_where_.back() || !may_stay_open(constant.type))
+      return ' ' + operand_text(constant, has_cast);
+    out_.open.push_back({number - 1, constant.type, keeps_type(constant.type, has_cast)});
+    return fmt::format(" {}({}, {})", quote_identifier(parameter_function), out_.open.size() - 1,
+                       operand_text({constant.type, {}}, has_cast));
   }
+
+  // The type of a number with a scale, and the form of an array, depend on the value.
+  static bool may_stay_open(Oid type) { return type != oids::numeric && kind_of(type) != TypeKind::array; }
 
   // Drivers send any small number as a smallint, which must not make arithmetic overflow. A compared value takes the
   // type of the other one, so that it can find a key.
+  bool keeps_type(Oid type, bool has_cast) const {
+    const bool is_compared = is_in_list_ || previous_.is_any({"=", "<>", "!="});
+    return (type == oids::uuid || (type == oids::int2 && has_cast)) && !is_compared;
+  }
+
   std::string operand_text(const Constant& constant, bool has_cast) const {
     const std::string text = constant_text(constant.value, constant.type);
-    const bool is_compared = is_in_list_ || previous_.is_any({"=", "<>", "!="});
-    const bool keeps_type = constant.type == oids::uuid || (constant.type == oids::int2 && has_cast);
-    return keeps_type && !is_compared ? fmt::format("CAST({} AS {})", text, type_text(constant.type)) : text;
+    return keeps_type(constant.type, has_cast) ? with_own_type(text, constant.type) : text;
   }
 
   // Where the engine's grammar has only a literal, as after ESCAPE and SIMILAR TO.
@@ -516,7 +553,7 @@ class Translator {
         depth += in_.peek(after).is("[") ? 1 : in_.peek(after).is("]") ? -1 : 0;
       return after > 6 && in_.peek(after - 1).is("]") && in_.peek(after).is(")");
     }
-    const PgToken& value = in_.peek(3);
+    const Token& value = in_.peek(3);
     if (value.kind != parameter && value.kind != string) return false;
     const std::size_t start = in_.position();
     in_.seek(start + 4);
@@ -530,7 +567,7 @@ class Translator {
   }
 
   PgResult<Constant> take_array_literal() {
-    const std::string& text = in_.take().value;
+    const std::string text = in_.take().value();
     const Oid type = take_cast().value_or(oids::text_array);
     HW_ASSIGN(const Value value, decode_value(text, type, Format::text, zone_));
     return Constant{type, value};
@@ -556,17 +593,19 @@ class Translator {
     return is_any ? " = ANY(ARRAY[]" : " <> ALL(ARRAY[]";
   }
 
-  PgTokens in_;
+  TokenList in_;
   std::span<const Oid> types_;
   std::span<const Parameter> values_;
   std::span<Oid> inferred_;
   TimeZone zone_;
+  bool opens_parameters_ = false;
+  std::vector<bool> in_where_ = {false};  // outside all parentheses, and in each open one
   bool keeps_case_ = false;
   bool has_with_ = false;
   std::set<std::pair<std::string, std::string>> qualified_;  // the last two parts of each name
   bool is_query_ = false;                                    // or a view
   bool is_in_list_ = false;                                  // directly within IN (...)
-  PgToken previous_;
+  Token previous_;
   int row_count_depth_ = -1;        // the open parentheses and CASEs of such a count; -1 outside one
   std::vector<bool> brackets_;      // for each open one: whether it has become the list of IN
   std::set<std::size_t> seen_;      // parameters
@@ -594,12 +633,33 @@ PgError Translation::error_of(const Error& error) const {
   return converted;
 }
 
-PgResult<Translation> translate(PgTokens in, std::span<const Oid> types, std::span<const Parameter> values,
+PgResult<Translation> translate(TokenList in, std::span<const Oid> types, std::span<const Parameter> values,
                                 const TimeZone& zone) {
   return Translator(std::move(in), types, values, {}, zone).run();
 }
 
-PgResult<Translation> translate_with_placeholders(PgTokens in, std::span<Oid> types) {
+PgResult<Translation> translate_for_reuse(TokenList in, std::span<const Oid> types, std::span<const Parameter> values,
+                                          const TimeZone& zone) {
+  Translator translator(std::move(in), types, values, {}, zone);
+  translator.open_parameters();
+  return translator.run();
+}
+
+ExprPtr parameter_node(const Translation::OpenParameter& open, Oid declared, const Parameter& parameter,
+                       const TimeZone& zone) {
+  PgResult<Value> value = parameter.bytes ? decode_value(*parameter.bytes, declared, parameter.format, zone) : Value();
+  if (value && open.type != declared) value = widened_value(*value, declared, open.type);
+  if (!value) return nullptr;
+  // A text needs no parser.
+  if (!value->is_null() && !open.keeps_type && (open.type == oids::text || open.type == oids::varchar))
+    return value->as_string().size() < max_statement_bytes
+               ? make_literal(ExprKind::string_literal, std::string(value->as_string()))
+               : nullptr;
+  const std::string text = constant_text(*value, open.type);
+  return parse_expression(open.keeps_type ? with_own_type(text, open.type) : text).value_or(nullptr);
+}
+
+PgResult<Translation> translate_with_placeholders(TokenList in, std::span<Oid> types) {
   return Translator(std::move(in), types, {}, types, {}).run();
 }
 

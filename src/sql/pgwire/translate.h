@@ -6,6 +6,7 @@
 
 #include <cstddef>
 #include <optional>
+#include <set>
 #include <span>
 #include <string>
 #include <utility>
@@ -27,18 +28,33 @@ struct Translation {
     std::string name;  // of a column that has only the original
   };
   std::vector<Constant> constants = {};
+  // The calls of parameter_function, by their index.
+  struct OpenParameter {
+    std::size_t index = 0;  // 0 for $1
+    Oid type = 0;
+    bool keeps_type = false;
+  };
+  std::vector<OpenParameter> open = {};
+  std::set<std::size_t> written = {};  // the parameters whose values the text depends on
 
   // With its SQLSTATE, and its place in the original.
   PgError error_of(const Error& error) const;
 };
 
 // A parameter without a value is NULL. An instant without an offset is in `zone`.
-PgResult<Translation> translate(PgTokens in, std::span<const Oid> types, std::span<const Parameter> values,
+PgResult<Translation> translate(TokenList in, std::span<const Oid> types, std::span<const Parameter> values,
                                 const TimeZone& zone = {});
+
+// The same, but it leaves the parameters in WHERE open, so that one plan serves all their values.
+PgResult<Translation> translate_for_reuse(TokenList in, std::span<const Oid> types, std::span<const Parameter> values,
+                                          const TimeZone& zone);
+// The constant that takes the place of an open parameter. Null for a value that only translate() can take, or refuse.
+ExprPtr parameter_node(const Translation::OpenParameter& open, Oid declared, const Parameter& parameter,
+                       const TimeZone& zone);
 
 // For infer_parameter_types(): $1 becomes the column `$1`, or `$1[]` for the elements of an array. Sets the unspecified
 // types that a cast or LIMIT decides.
-PgResult<Translation> translate_with_placeholders(PgTokens in, std::span<Oid> types);
+PgResult<Translation> translate_with_placeholders(TokenList in, std::span<Oid> types);
 
 // Gives each unspecified parameter the type of what it is compared with, computed with or inserted into, or else text.
 // `statement` is parsed from the text with placeholders.

@@ -15,7 +15,7 @@ std::string echo(Oid type, const std::string& text) {
   std::string binary, result, error;
   REQUIRE(encode_value(binary, *value, type, Format::binary));
   const Translation query =
-      translate(*PgTokens::read("SELECT $1", 9), {&type, 1}, std::vector{Parameter{binary, Format::binary}}).value();
+      translate(*read_tokens("SELECT $1", 9), {&type, 1}, std::vector{Parameter{binary, Format::binary}}).value();
   const BoundExpr bound = bind_expression(*parse_statement({query.text}).value().query->select[0].expr,
                                           {.rules = ExpressionRules().standard()})
                               .value();
@@ -28,7 +28,7 @@ std::string inferred_types(std::string_view text) {
   catalog.sources["T"] =
       std::make_shared<Source>(Source{.name = "T", .columns = *parse_schema("D DATE, K INT KEY, V DOUBLE")});
   std::vector<Oid> types(first_statement(text).parameters);
-  const Translation translation = translate_with_placeholders(*PgTokens::read(text, 999), types).value();
+  const Translation translation = translate_with_placeholders(*read_tokens(text, 999), types).value();
   infer_parameter_types(parse_statement({translation.text}).value(), catalog, ExpressionRules().standard(), types);
   std::string names;
   for (const Oid type : types) names += type_text(type) + ';';
@@ -82,7 +82,7 @@ TEST_CASE("an unspecified parameter gets the type of its context") {
 }
 
 TEST_CASE("quoted names change their case, except in a connector's settings") {
-  const auto text_of = [](std::string_view text) { return translate(*PgTokens::read(text, 99), {}, {}).value().text; };
+  const auto text_of = [](std::string_view text) { return translate(*read_tokens(text, 99), {}, {}).value().text; };
   CHECK(text_of(R"(SELECT "a", "B", "Cd", `e`, E'\'' FROM t)") == R"(SELECT "A", "b", "Cd", `e`, '''' FROM t;)");
   CHECK(text_of(R"(CREATE SINK CONNECTOR "a" WITH ("topics"='t'))") ==
         R"(CREATE SINK CONNECTOR "a" WITH ("topics"='t');)");

@@ -59,7 +59,7 @@ const PgType* find_known(const auto& wanted, auto member) {
   return found == std::end(known_types) ? nullptr : found;
 }
 
-const PgType* take_scalar_name(PgTokens& in) {
+const PgType* take_scalar_name(TokenList& in) {
   in.accept_all({"pg_catalog", "."});
   if (in.accept_all({"double", "precision"}) || in.accept("float")) return find_scalar(oids::float8);
   if (in.accept_all({"character", "varying"})) return find_scalar(oids::varchar);
@@ -67,10 +67,10 @@ const PgType* take_scalar_name(PgTokens& in) {
   if (in.accept("int")) return find_scalar(oids::int4);
   if (in.accept("decimal")) return find_scalar(oids::numeric);
   if (!in.peek().is_name()) return nullptr;
-  const std::string_view name = in.take().value;
+  const std::string name = in.take().value();
   if (name.starts_with("time")) in.accept_all({"without", "time", "zone"});
-  const PgType* type = find_known(name, &PgType::name);
-  return type != nullptr ? type : find_known(name, &PgType::sql_name);
+  const PgType* type = find_known(std::string_view(name), &PgType::name);
+  return type != nullptr ? type : find_known(std::string_view(name), &PgType::sql_name);
 }
 
 }  // namespace
@@ -136,7 +136,17 @@ std::string type_text(Oid type, std::int64_t modifier) {
   return type == oids::unspecified ? "-" : "???";
 }
 
-std::optional<Oid> take_type_name(PgTokens& in) {
+PgResult<TokenList> read_tokens(std::string_view statement, std::size_t max_tokens) {
+  SqlResult<TokenList> tokens = TokenList::read(statement, max_tokens);
+  if (tokens) return std::move(*tokens);
+  if (tokens.error().kind == ErrorKind::too_large) return pg_error(sqlstate::program_limit, tokens.error().text);
+  Lexer lexer(statement, Spelling::postgres);
+  Token malformed = lexer.next();
+  while (malformed.kind != TokenKind::unterminated) malformed = lexer.next();
+  return pg_error(sqlstate::syntax_error, tokens.error().text, malformed.offset_in(statement));
+}
+
+std::optional<Oid> take_type_name(TokenList& in) {
   const std::size_t start = in.position();
   if (const PgType* type = take_scalar_name(in); type != nullptr && !in.peek().is("("))
     return type->array != 0 && in.accept_all({"[", "]"}) ? type->array : type->oid;

@@ -7,7 +7,9 @@
 #include <string>
 #include <string_view>
 
-#include "sql/pgwire/tokens.h"
+#include "sql/pgwire/error.h"
+#include "sql/syntax/token_list.h"
+#include "sql/types/postgres_output.h"  // IWYU pragma: export
 #include "sql/types/system_type.h"
 
 namespace highwater::sql::pg {
@@ -42,7 +44,8 @@ Oid oid_of(const Type& type);
 std::int32_t modifier_of(const Type& type);
 // As format_type().
 std::string type_text(Oid type, std::int64_t modifier = -1);
+PgResult<TokenList> read_tokens(std::string_view statement, std::size_t max_tokens);
 // Takes nothing unless the name is that of a known type without a length or precision.
-std::optional<Oid> take_type_name(PgTokens& in);
+std::optional<Oid> take_type_name(TokenList& in);
 
 }  // namespace highwater::sql::pg

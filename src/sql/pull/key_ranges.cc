@@ -27,8 +27,8 @@ bool is_usual_text(const Type& type) { return is_text(type) && !is_citext(type) 
 
 class RangeFinder {
  public:
-  RangeFinder(const Source& table, const Scope& scope, const KeyValueFinder& find_value)
-      : keys_(table.columns_of(RecordPart::key)), order_(table), scope_(scope), find_value_(find_value) {}
+  RangeFinder(const OrderedKey& key, const Scope& scope, const KeyValueFinder& find_value)
+      : keys_(key.columns), order_(key.order), scope_(scope), find_value_(find_value) {}
 
   std::optional<KeyRanges> find(const ExprPtr& where, const std::optional<ScanPage>& page) const {
     std::vector<KeyRange> ranges;
@@ -43,9 +43,10 @@ class RangeFinder {
       ranges.push_back({prefix + rest.from, prefix + rest.to});
     }
     std::ranges::sort(ranges, {}, &KeyRange::from);
-    KeyRanges found{order_.name(), {}, page ? limit_of(*page, fixed) : std::nullopt};
+    KeyRanges found{order_.name(), {}, page ? limit_of(*page, fixed) : std::nullopt, fixed};
     for (KeyRange& range : ranges) {
-      if (!found.limit && range.from.empty() && range.to == unplaced_keys) return std::nullopt;
+      found.is_whole = found.is_whole || (range.from.empty() && range.to == unplaced_keys);
+      if (found.is_whole && !found.limit) return std::nullopt;
       if (found.ranges.empty() || found.ranges.back().to <= range.from) found.ranges.push_back(range);
       found.ranges.back().to = std::max(found.ranges.back().to, range.to);
     }
@@ -200,22 +201,23 @@ class RangeFinder {
     return equals->test(row, error) && error.empty() ? value : Value();
   }
 
-  Columns keys_;
-  KeyOrder order_;
+  const Columns& keys_;
+  const KeyOrder& order_;
   const Scope& scope_;
   const KeyValueFinder& find_value_;
 };
 
 }  // namespace
 
-std::optional<KeyRanges> find_key_ranges(const Source& table, const ExprPtr& where, const std::optional<ScanPage>& page,
-                                         const Scope& scope, const KeyValueFinder& find_value) {
-  const Columns keys = table.columns_of(RecordPart::key);
-  if (table.kind != SourceKind::table || table.is_system || keys.empty()) return std::nullopt;
-  const auto is_first_key = [&](const Expr& it) { return it.kind == ExprKind::column && it.text == keys[0].name; };
-  if (find_all({where, page && !page->order.empty() ? page->order[0].expr : nullptr}, is_first_key).empty())
-    return std::nullopt;
-  return RangeFinder(table, scope, find_value).find(where, page);
+bool may_narrow_by(const std::string& column, const ExprPtr& where, const std::optional<ScanPage>& page) {
+  const auto is_named = [&](const Expr& it) { return it.kind == ExprKind::column && it.text == column; };
+  return !find_all({where, page && !page->order.empty() ? page->order[0].expr : nullptr}, is_named).empty();
+}
+
+std::optional<KeyRanges> find_key_ranges(const OrderedKey& key, const ExprPtr& where,
+                                         const std::optional<ScanPage>& page, const Scope& scope,
+                                         const KeyValueFinder& find_value) {
+  return RangeFinder(key, scope, find_value).find(where, page);
 }
 
 void RangeCounter::count(const Row& key) {

@@ -17,6 +17,8 @@ namespace {
 
 constexpr std::uint64_t steps_per_tick = 4096;
 constexpr std::size_t hash_entry_bytes = 48;
+// Each costs a seek in every partition.
+constexpr std::size_t max_joined_lookups = 256;
 
 struct RowHash {
   std::size_t operator()(const Row& row) const { return hash_of_row(row); }
@@ -247,7 +249,12 @@ class HashJoin {
     if (!state_.is_ok()) return;
     joined_.resize(held_.width + streamed_.width);
     bool continues = true;
-    streamed_.rows(state_, [&](RowView row) { return continues = match(row, visit); });
+    const RowVisitor match_row = [&](RowView row) { return continues = match(row, visit); };
+    if (streamed_.scan && keys_.size() <= max_joined_lookups) {
+      state_.read(*streamed_.scan, match_row, joined_values());
+    } else {
+      streamed_.rows(state_, match_row);
+    }
     if (!continues || !held_.keeps_unmatched) return;
     std::ranges::fill(streamed_part(), Value());
     for (std::size_t entry = 0; entry < entries_.size(); ++entry) {
@@ -268,6 +275,16 @@ class HashJoin {
     std::uint32_t first = no_entry;
     std::uint32_t last = no_entry;
   };
+
+  std::vector<JoinedValues> joined_values() const {
+    std::vector<JoinedValues> all;
+    for (std::size_t i = 0; i < streamed_.columns.size(); ++i) {
+      if (!streamed_.columns[i] || held_.key[i].type().kind() != streamed_.key[i].type().kind()) continue;
+      Row& values = all.emplace_back(streamed_.columns[i]).values;
+      for (std::size_t number = 0; number < keys_.size(); ++number) values.push_back(keys_.key(number)[i]);
+    }
+    return all;
+  }
 
   RowView held_row(std::size_t entry) const { return RowView(rows_).subspan(entry * held_.width, held_.width); }
   std::span<Value> held_part() { return std::span(joined_).subspan(held_at_, held_.width); }
@@ -356,9 +373,9 @@ bool PullState::resize(std::size_t from, std::size_t to) {
                   .error());
 }
 
-void PullState::read(std::size_t scan, const RowVisitor& visit) {
+void PullState::read(std::size_t scan, const RowVisitor& visit, std::span<const JoinedValues> wanted) {
   if (!is_ok()) return;
-  if (const SqlResult<void> read = host_.read(scan, visit); !read) fail(read.error());
+  if (const SqlResult<void> read = host_.read_joined(scan, wanted, visit); !read) fail(read.error());
   tick();
 }
 

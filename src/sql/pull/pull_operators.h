@@ -8,6 +8,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -26,10 +27,21 @@ inline constexpr std::uint64_t max_pull_steps = 100'000'000;
 // Returns false if it needs no more rows. The row is valid during the call.
 using RowVisitor = std::function<bool(RowView)>;
 
+// The values that one column of a scan must have, if a row is to find a partner in a join.
+struct JoinedValues {
+  ExprPtr column;
+  Row values;
+};
+
 class PullHost {
  public:
   // Fails unless it has visited the rows of all partitions, the visitor has declined, or tick() is false.
   virtual SqlResult<void> read(std::size_t scan, const RowVisitor& visit) = 0;
+  // The same, but it may leave out the rows that do not have such values.
+  virtual SqlResult<void> read_joined(std::size_t scan, std::span<const JoinedValues> /*wanted*/,
+                                      const RowVisitor& visit) {
+    return read(scan, visit);
+  }
   // Once it is false, it stays so: nobody waits for the result.
   virtual bool tick() = 0;
   // Whether the server has this much memory for the query.
@@ -57,7 +69,7 @@ class PullState {
   bool has_room(std::size_t bytes) const { return bytes_ + bytes <= max_bytes_; }
   SqlResult<SpillFilePtr> open_spill_file() { return host_.open_spill_file(); }
 
-  void read(std::size_t scan, const RowVisitor& visit);
+  void read(std::size_t scan, const RowVisitor& visit, std::span<const JoinedValues> wanted = {});
   // Calls `read_all` only the first time, and holds its rows until release_shared().
   const std::vector<Row>& shared_rows(std::size_t id, const std::function<void(const RowVisitor&)>& read_all);
   // Those with ids from `first` to before `end`.
@@ -138,6 +150,9 @@ struct JoinSide {
   BoundExprs key;
   std::size_t width = 0;
   bool keeps_unmatched = false;
+  // If `rows` is only that scan: for each part of the key, its column, or null if that cannot narrow the scan.
+  std::optional<std::size_t> scan = {};
+  std::vector<ExprPtr> columns = {};
 };
 // A row is that of `first` and that of `second`. It keeps `first` in memory, unless that turns out to be large and
 // `second` fits. The condition may be empty.

@@ -7,6 +7,8 @@
 #include <functional>
 #include <set>
 
+#include "common/foundation/base/whole_number.h"
+#include "sql/catalog/index.h"
 #include "sql/plan/layout.h"
 #include "sql/plan/standard_relations.h"
 #include "sql/types/collation.h"
@@ -62,7 +64,7 @@ Value as_key_value(const Expr& expr, const Type& key, const ExpressionRules& rul
 
 class KeyFinder {
  public:
-  KeyFinder(Columns keys, const ExpressionRules& rules) : keys_(std::move(keys)), rules_(rules) {}
+  KeyFinder(const Columns& keys, const ExpressionRules& rules) : keys_(keys), rules_(rules) {}
 
   SqlResult<KeyPatterns> patterns(const Expr& expr) const {
     if (expr.kind == ExprKind::logical_and || expr.kind == ExprKind::logical_or) {
@@ -192,7 +194,7 @@ class KeyFinder {
     return both;
   }
 
-  Columns keys_;
+  const Columns& keys_;
   const ExpressionRules& rules_;
 };
 
@@ -266,7 +268,152 @@ std::optional<ScanCutoff> find_cutoff(const ScanPage& page, const std::vector<Re
   return ScanCutoff{*value, page.order[0].descends, page.order[0].nulls_first, page.rows};
 }
 
+ExprPtr with_values(const ExprPtr& condition, const Exprs& parameters) {
+  return rewrite(condition, [&](const ExprPtr& it) -> ExprPtr {
+    const std::size_t index =
+        is_parameter(*it) ? whole_number<std::size_t>(it->args[0]->text).value_or(SIZE_MAX) : SIZE_MAX;
+    return index < parameters.size() ? parameters[index] : nullptr;
+  });
+}
+
+bool may_take_long(const Expr& expr) {
+  return (expr.kind == ExprKind::call && !is_parameter(expr)) || expr.kind == ExprKind::like;
+}
+
 }  // namespace
+
+// Finds the entries that a scan must read. It keeps all that does not depend on the values in the condition.
+class ScanSearch {
+ public:
+  ScanSearch(const AliasedSource& from, ExprPtr where, const RelationContext& context, const ScanPolicy& policy,
+             Position position, std::optional<ScanPage> page)
+      : table_(from.source),
+        key_columns_(table_->columns_of(RecordPart::key)),
+        where_(std::move(where)),
+        page_(std::move(page)),
+        policy_{policy.allows_table_scan, policy.allows_range_scan},
+        position_(position) {
+    layout_.add(from.alias, table_->readable_columns());
+    scope_ = context.scope(layout_);
+    scope_.rules = scope_.rules.standard();  // so that a query has the rows that COUNT(*) counts
+    if (table_->kind != SourceKind::table || table_->is_system) return;
+    indexes_ = context.catalog.indexes_of(table_->name);
+    orders_ = orders_for(where_);
+  }
+  ScanSearch(const ScanSearch&) = delete;
+  ScanSearch& operator=(const ScanSearch&) = delete;
+
+  SqlResult<void> bind_columns(const std::vector<ResultColumn>& columns, const RelationContext& context,
+                               PullPlan& plan) {
+    const Scope scope = context.scope(layout_);
+    HW_TRY(sql::bind_columns(columns, noting_columns(scope, selected_columns_), plan));
+    if (page_ && !table_->is_system) cutoff_ = find_cutoff(*page_, columns, scope, cutoff_columns_);
+    return {};
+  }
+
+  SqlResult<void> search(const Exprs& parameters, PullPlan& plan) const {
+    plan.condition = plan.has_parameters ? with_values(where_, parameters) : where_;
+    plan.tested_columns.clear();
+    plan.selected_columns = selected_columns_;
+    if (plan.condition) {
+      HW_ASSIGN(plan.where, bind_predicate(*plan.condition, noting_columns(scope_, plan.tested_columns), "WHERE"));
+    }
+    if (table_->is_system) return {};
+    HW_ASSIGN(const bool is_range, find_entries(plan));
+    const bool has_limit = (plan.ranges && plan.ranges->limit) || (plan.indexed && plan.indexed->ranges.limit);
+    plan.cutoff = plan.keys || has_limit ? std::nullopt : cutoff_;
+    for (const std::size_t column : cutoff_columns_)
+      if (plan.cutoff && std::ranges::count(plan.tested_columns, column) == 0) plan.tested_columns.push_back(column);
+    for (const std::size_t column : plan.tested_columns) std::erase(plan.selected_columns, column);
+    if (plan.keys || policy_.allows_table_scan || (is_range && policy_.allows_range_scan)) return {};
+    return invalid(
+        "This query needs a table scan. Compare every key column with a value, or set "
+        "ksql.query.pull.table.scan.enabled=true.",
+        position_);
+  }
+
+  // Returns whether it has found ranges.
+  bool search_also(const ExprPtr& term, PullPlan& plan) const {
+    if (table_->kind != SourceKind::table || table_->is_system) return false;
+    const ExprPtr both = plan.condition ? make_operator(ExprKind::logical_and, {term, plan.condition}) : term;
+    const Orders orders = orders_for(both);
+    plan.ranges = ranges_in(orders.own.get(), both);
+    choose_index(orders, both, plan);
+    return plan.ranges || plan.indexed;
+  }
+
+ private:
+  using OrderPtr = std::shared_ptr<const OrderedKey>;
+  struct Orders {
+    OrderPtr own;  // may be null
+    std::vector<OrderPtr> indexes;
+  };
+
+  // Those that may narrow the search.
+  Orders orders_for(const ExprPtr& where) const {
+    Orders orders;
+    if (!key_columns_.empty() && may_narrow_by(key_columns_[0].name, where, page_))
+      orders.own = std::make_shared<OrderedKey>(*table_);
+    for (const IndexPtr& index : indexes_)
+      if (may_narrow_by(index->columns[0], where, page_))
+        orders.indexes.push_back(std::make_shared<OrderedKey>(with_key_of(*index, *table_)));
+    return orders;
+  }
+
+  std::optional<KeyRanges> ranges_in(const OrderedKey* key, const ExprPtr& where) const {
+    if (key == nullptr) return std::nullopt;
+    const KeyFinder finder(key->columns, scope_.rules);
+    return find_key_ranges(*key, where, page_, scope_, std::bind_front(&KeyFinder::value_of, &finder));
+  }
+
+  void choose_index(const Orders& orders, const ExprPtr& where, PullPlan& plan) const {
+    plan.indexed.reset();
+    for (const OrderPtr& key : orders.indexes) {
+      std::optional<KeyRanges> ranges = ranges_in(key.get(), where);
+      const KeyRanges* best = plan.indexed ? &plan.indexed->ranges : plan.ranges ? &*plan.ranges : nullptr;
+      if (ranges && (best == nullptr || ranges->is_narrower_than(*best))) plan.indexed = {key, std::move(*ranges)};
+    }
+  }
+
+  // Returns whether it is a range scan in ksqlDB's sense.
+  SqlResult<bool> find_entries(PullPlan& plan) const {
+    const ExprPtr& where = plan.condition;
+    const KeyFinder finder(key_columns_, scope_.rules);
+    plan.keys.reset();
+    plan.indexed.reset();
+    plan.earliest_start = PullPlan().earliest_start;
+    plan.latest_start = PullPlan().latest_start;
+    bool is_range = false, names_keys = false;
+    if (where) {
+      HW_ASSIGN(const KeyPatterns patterns, finder.patterns(*where));
+      plan.keys = complete_keys(patterns);
+      names_keys = plan.keys.has_value();
+      if (!plan.keys && policy_.allows_table_scan) plan.keys = complete_keys(finder.with_ranges(patterns, where));
+      is_range = !table_->window && finder.is_one_string() && finder.count_ranges(*where) == 1;
+      narrow_windows(*where, scope_.rules, plan);
+    }
+    plan.has_few_keys = plan.keys.has_value();
+    plan.ranges = names_keys ? std::nullopt : ranges_in(orders_.own.get(), where);
+    // A range in one of several columns may have many more rows than the listed keys.
+    if (plan.ranges && (plan.ranges->limit || finder.width() == 1)) plan.keys.reset();
+    if (plan.keys) plan.ranges.reset();
+    if (!plan.keys) choose_index(orders_, where, plan);
+    return is_range;
+  }
+
+  SourcePtr table_;
+  Columns key_columns_;
+  ExprPtr where_;
+  std::optional<ScanPage> page_;
+  ScanPolicy policy_;
+  Position position_;
+  Layout layout_;
+  Scope scope_;  // of the condition
+  std::vector<IndexPtr> indexes_;
+  Orders orders_;
+  std::optional<ScanCutoff> cutoff_;
+  std::vector<std::size_t> cutoff_columns_, selected_columns_;
+};
 
 SqlResult<void> check_pull_clauses(const Query& query, const Catalog& catalog) {
   const auto refuse = [](std::string_view what, Position at) {
@@ -302,7 +449,7 @@ SqlResult<void> check_pull_clauses(const Query& query, const Catalog& catalog) {
   return refuse("the aggregate " + calls[0]->text, calls[0]->position);
 }
 
-SqlResult<PullPlan> plan_pull_query(const Query& query, const Catalog& catalog, ScanPolicy policy,
+SqlResult<PullPlan> plan_pull_query(const Query& query, const Catalog& catalog, const ScanPolicy& policy,
                                     const std::optional<ScanPage>& page) {
   HW_TRY(check_pull_clauses(query, catalog));
   const Properties properties;
@@ -313,44 +460,43 @@ SqlResult<PullPlan> plan_pull_query(const Query& query, const Catalog& catalog, 
 }
 
 SqlResult<PullPlan> plan_scan(const AliasedSource& from, const std::vector<ResultColumn>& columns, const ExprPtr& where,
-                              const RelationContext& context, ScanPolicy policy, Position position,
+                              const RelationContext& context, const ScanPolicy& policy, Position position,
                               const std::optional<ScanPage>& page) {
   HW_TRY(check_stored_columns(columns, where));
-  PullPlan plan{.table = from.source};
-  Layout layout;
-  layout.add(from.alias, plan.table->readable_columns());
-  Scope scope = context.scope(layout);
-  plan.fails_on_error = context.rules.expressions.is_standard;
-  HW_TRY(bind_columns(columns, noting_columns(scope, plan.selected_columns), plan));
-  bool is_range = false;
-  scope.rules = scope.rules.standard();  // so that a query has the rows that COUNT(*) counts
-  const KeyFinder finder(plan.table->columns_of(RecordPart::key), scope.rules);
-  bool names_keys = false;
-  if (where) {
-    HW_ASSIGN(plan.where, bind_predicate(*where, noting_columns(scope, plan.tested_columns), "WHERE"));
-    if (plan.table->is_system) return plan;
-    HW_ASSIGN(const KeyPatterns patterns, finder.patterns(*where));
-    plan.keys = complete_keys(patterns);
-    names_keys = plan.keys.has_value();
-    if (!plan.keys && policy.allows_table_scan) plan.keys = complete_keys(finder.with_ranges(patterns, where));
-    is_range = !plan.table->window && finder.is_one_string() && finder.count_ranges(*where) == 1;
-    narrow_windows(*where, scope.rules, plan);
-  }
-  plan.has_few_keys = plan.keys.has_value();
-  if (!names_keys)
-    plan.ranges = find_key_ranges(*plan.table, where, page, scope, std::bind_front(&KeyFinder::value_of, &finder));
-  // A range in one of several columns may have many more rows than the listed keys.
-  if (plan.ranges && (plan.ranges->limit || finder.width() == 1)) plan.keys.reset();
-  if (plan.keys) plan.ranges.reset();
-  if (page && !plan.keys && !(plan.ranges && plan.ranges->limit))
-    plan.cutoff = find_cutoff(*page, columns, context.scope(layout), plan.tested_columns);
-  for (const std::size_t column : plan.tested_columns) std::erase(plan.selected_columns, column);
-  if (plan.keys || plan.table->is_system || policy.allows_table_scan || (is_range && policy.allows_range_scan))
-    return plan;
-  return invalid(
-      "This query needs a table scan. Compare every key column with a value, or set "
-      "ksql.query.pull.table.scan.enabled=true.",
-      position);
+  Exprs selected;
+  for (const ResultColumn& column : columns) selected.push_back(column.expr);
+  if (!find_all(selected, is_parameter).empty()) return misplaced_parameter();
+  selected.push_back(where);
+  PullPlan plan{.table = from.source,
+                .fails_on_error = context.rules.expressions.is_standard,
+                .has_parameters = !find_all({where}, is_parameter).empty(),
+                .calls_functions = !find_all(selected, may_take_long).empty()};
+  const auto search = std::make_shared<ScanSearch>(from, where, context, policy, position, page);
+  HW_TRY(search->bind_columns(columns, context, plan));
+  HW_TRY(search->search(policy.parameters, plan));
+  plan.search = search;
+  return plan;
+}
+
+SqlResult<PullPlan> with_parameters(PullPlan plan, const Exprs& parameters) {
+  if (plan.has_parameters) HW_TRY(plan.search->search(parameters, plan));
+  return plan;
+}
+
+std::optional<PullPlan> narrowed_to(const PullPlan& plan, const ExprPtr& column, std::span<const Value> values) {
+  if (plan.keys || plan.indexed || plan.ranges || values.empty()) return std::nullopt;
+  Exprs list = {column};
+  for (const Value& value : values)
+    list.push_back(value.type() == serde::Type::string
+                       ? make_literal(ExprKind::string_literal, std::string(value.as_string()))
+                       : make_literal(ExprKind::integer_literal, std::to_string(value.as_int())));
+  PullPlan narrowed = plan;
+  if (!plan.search->search_also(make_operator(ExprKind::in_list, std::move(list)), narrowed)) return std::nullopt;
+  return narrowed;
+}
+
+std::unexpected<Error> misplaced_parameter() {
+  return unsupported("A parameter can stay open only in the condition on a table.");
 }
 
 }  // namespace highwater::sql

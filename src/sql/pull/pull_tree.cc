@@ -47,7 +47,7 @@ std::optional<ScanPage> page_of_extreme(const ExprPtr& written, const Source& ta
 
 class PullTreeBuilder {
  public:
-  PullTreeBuilder(const RelationContext& context, ScanPolicy policy, Position position)
+  PullTreeBuilder(const RelationContext& context, const ScanPolicy& policy, Position position)
       : context_(context), policy_(policy), position_(position) {}
 
   SqlResult<PullTree> build_result(const BoundQuery& bound) {
@@ -55,6 +55,7 @@ class PullTreeBuilder {
     for (const ResultColumn& column : bound.analysis.columns) selected.push_back(column.expr);
     HW_ASSIGN(Flow flow, build(*bound.input, selected));
     HW_TRY(project(flow, selected, selected));
+    if (has_misplaced_parameter_) return misplaced_parameter();
     PullTree tree{.scans = std::move(scans_)};
     tree.rows = [rows = std::move(flow.rows)](PullState& state, const RowVisitor& visit) {
       rows(state, visit);
@@ -74,6 +75,15 @@ class PullTreeBuilder {
     bool is_small = false;  // the statement limits the number of rows
   };
 
+  Scope scope(const Layout& row) const {
+    Scope result = context_.scope(row);
+    result.find = [this, find = std::move(result.find)](const Expr& expr) {
+      has_misplaced_parameter_ = has_misplaced_parameter_ || is_parameter(expr);
+      return find(expr);
+    };
+    return result;
+  }
+
   static Exprs entries_of(const RelationNode& node, const Exprs& wanted) {
     Exprs used;
     for (const std::size_t index : node.row.used_by(wanted)) used.push_back(node.row.expr(index));
@@ -89,7 +99,7 @@ class PullTreeBuilder {
   SqlResult<BoundExprs> bind_all(const Exprs& expressions, const Layout& row) const {
     BoundExprs bound;
     for (const ExprPtr& expr : expressions) {
-      HW_ASSIGN(bound.emplace_back(), bind_expression(*expr, context_.scope(row)));
+      HW_ASSIGN(bound.emplace_back(), bind_expression(*expr, scope(row)));
     }
     return bound;
   }
@@ -109,7 +119,7 @@ class PullTreeBuilder {
     for (const SortItem& item : order) keys.push_back({keys.size(), item.descends, item.nulls_first});
     Exprs values = sorted_by(order);
     for (ExprPtr& value : values) {
-      HW_ASSIGN(value, sort_expression(value, context_.scope(flow.row)));
+      HW_ASSIGN(value, sort_expression(value, scope(flow.row)));
     }
     HW_TRY(put_first(flow, values, wanted));
     return keys;
@@ -157,7 +167,7 @@ class PullTreeBuilder {
       flow.rows = share_rows(std::move(flow.rows), id);
     }
     if (varying.empty()) return flow;
-    HW_ASSIGN(BoundExpr predicate, bind_predicate(*conjunction(varying), context_.scope(flow.row), "WHERE"));
+    HW_ASSIGN(BoundExpr predicate, bind_predicate(*conjunction(varying), scope(flow.row), "WHERE"));
     flow.rows = filter_rows(std::move(flow.rows), std::move(predicate));
     return flow;
   }
@@ -168,7 +178,7 @@ class PullTreeBuilder {
     for (const auto& [op, left, right] : comparisons_in(terms)) {
       for (const auto& [column, other] : {std::pair{left, right}, {right, left}}) {
         if (op != "=" || column->kind != ExprKind::column) continue;
-        const SqlResult<BoundExpr> value = bind_expression(*other, context_.scope(Layout()));
+        const SqlResult<BoundExpr> value = bind_expression(*other, scope(Layout()));
         const Type type = row.find(*column).value_or(Slot()).type;
         if (type.is_own_type()) continue;  // the comparison converts its operands
         if (value && ignores_spelling(prevailing(type.collation(), value->type().collation()).name)) continue;
@@ -188,6 +198,7 @@ class PullTreeBuilder {
     const AliasedSource& from = std::get<RelationNode::Read>(node.operation).from;
     HW_ASSIGN(PullPlan plan, plan_scan(from, columns, conjunction(conditions), context_, policy_, position_, page));
     if (from.source->kind == SourceKind::stream) {
+      if (plan.has_parameters) return misplaced_parameter();
       plan.keys.reset();
       plan.has_few_keys = false;
       plan.of_stream = Query{.from = {from.source->name, from.alias, position_},
@@ -196,7 +207,7 @@ class PullTreeBuilder {
       for (const ExprPtr& column : used)
         plan.of_stream->select.push_back({.expr = column, .alias = fmt::format("${}", plan.of_stream->select.size())});
     }
-    Flow flow{.is_small = plan.has_few_keys};
+    Flow flow{.is_small = plan.has_few_keys || (plan.indexed && plan.indexed->ranges.fixed_columns > 0)};
     flow.rows = [index = scans_.size()](PullState& state, const RowVisitor& visit) { state.read(index, visit); };
     for (std::size_t i = 0; i < used.size(); ++i) flow.row.add(used[i], plan.columns[i].type);
     scans_.push_back(std::move(plan));
@@ -215,7 +226,7 @@ class PullTreeBuilder {
   SqlResult<Flow> build(const RelationNode::Filter& filter, const RelationNode& node, const Exprs& used) {
     if (is_scan(node)) return scan(node, {}, used);
     HW_ASSIGN(Flow flow, build(*node.inputs[0], followed_by(used, {filter.condition})));
-    HW_ASSIGN(BoundExpr predicate, bind_predicate(*filter.condition, context_.scope(flow.row), filter.clause));
+    HW_ASSIGN(BoundExpr predicate, bind_predicate(*filter.condition, scope(flow.row), filter.clause));
     flow.rows = filter_rows(std::move(flow.rows), std::move(predicate));
     return flow;
   }
@@ -252,7 +263,7 @@ class PullTreeBuilder {
     HW_ASSIGN(Flow flow, build(*node.inputs[0], followed_by(used, explode.calls)));
     BoundExprs arrays;
     for (const ExprPtr& call : explode.calls) {
-      HW_ASSIGN(arrays.emplace_back(), bind_table_function(*call, context_.scope(flow.row)));
+      HW_ASSIGN(arrays.emplace_back(), bind_table_function(*call, scope(flow.row)));
       flow.row.add(call, arrays.back().type().element());
     }
     flow.rows = explode_rows(std::move(flow.rows), std::move(arrays));
@@ -292,7 +303,7 @@ class PullTreeBuilder {
       const RowNumber window = split_over(*call).window;
       HW_ASSIGN(std::vector<SortKey> keys, make_sortable(flow, window.order_by, wanted));
       HW_ASSIGN(BoundExprs key, bind_all(window.partition_by, flow.row));
-      HW_ASSIGN(OverFunction function, bind_over(*call, context_.scope(flow.row)));
+      HW_ASSIGN(OverFunction function, bind_over(*call, scope(flow.row)));
       // Each row would hold a collection or a sketch of its own.
       const bool chooses = function.is_extreme || call->text.ends_with("_VALUE");
       if (call->text == "COUNT_DISTINCT" || (function.aggregate && function.type.is_nested() && !chooses))
@@ -350,7 +361,7 @@ class PullTreeBuilder {
     LateralSide inner{.width = columns.size(), .keeps_unmatched = apply.join == JoinKind::left};
     HW_ASSIGN(inner.rows, repeated(*node.inputs[1], columns));
     if (apply.condition) {
-      HW_ASSIGN(inner.condition, bind_predicate(*apply.condition, context_.scope(flow.row), "JOIN ON"));
+      HW_ASSIGN(inner.condition, bind_predicate(*apply.condition, scope(flow.row), "JOIN ON"));
     }
     return Flow{lateral_rows(std::move(flow.rows), std::move(arguments), outer_values(apply), std::move(inner)),
                 flow.row};
@@ -391,7 +402,7 @@ class PullTreeBuilder {
   SqlResult<Flow> build(const RelationNode::Windows& windows, const RelationNode& node, const Exprs& used) {
     const RelationNode& input = *node.inputs[0];
     HW_ASSIGN(Flow flow, build(input, followed_by(used, {windows.window.time})));
-    HW_ASSIGN(BoundExpr time, bind_expression(*windows.window.time, context_.scope(flow.row)));
+    HW_ASSIGN(BoundExpr time, bind_expression(*windows.window.time, scope(flow.row)));
     flow.rows = window_rows(std::move(flow.rows), std::move(time), windows.window);
     for (std::size_t i = input.row.size(); i < node.row.size(); ++i) flow.row.add(node.row.expr(i), node.row.type(i));
     return flow;
@@ -405,7 +416,9 @@ class PullTreeBuilder {
     const RelationNode* read = &input;
     for (; std::holds_alternative<RelationNode::Filter>(read->operation); read = read->inputs[0].get())
       conditions.insert(conditions.begin(), std::get<RelationNode::Filter>(read->operation).condition);
-    if (std::ranges::any_of(conditions, has_outer_value)) return std::nullopt;
+    // The number of scans must not depend on a parameter's value.
+    if (std::ranges::any_of(conditions, has_outer_value) || !find_all(conditions, is_parameter).empty())
+      return std::nullopt;
     const std::size_t first_scan = scans_.size();
     Flow flow;
     std::vector<RowSource> pages;
@@ -440,20 +453,31 @@ class PullTreeBuilder {
     for (const ExprPtr& written : group.calls) {
       const AggregateCall parts = split_aggregate(written);
       PullCall& call = calls.emplace_back(PullCall{.is_distinct = parts.is_distinct});
-      HW_ASSIGN(call.aggregate, bind_aggregate(*parts.call, context_.scope(input.row)));
+      HW_ASSIGN(call.aggregate, bind_aggregate(*parts.call, scope(input.row)));
       if (parts.is_distinct) {
         HW_ASSIGN(call.distinct_keys, bind_distinct_keys(call.aggregate.arguments, context_.rules.expressions));
       }
       if (!parts.filter) continue;
-      HW_ASSIGN(call.filter, bind_predicate(*parts.filter, context_.scope(input.row), "FILTER"));
+      HW_ASSIGN(call.filter, bind_predicate(*parts.filter, scope(input.row), "FILTER"));
     }
     return Flow{group_rows(std::move(input.rows), std::move(key), std::move(calls)), node.row,
                 input.is_small || group.key.empty()};
   }
 
-  SqlResult<JoinSide> side_of(Flow& flow, const Exprs& key, bool keeps_unmatched) const {
+  // `scan` is the last one of the input.
+  SqlResult<JoinSide> side_of(Flow& flow, const RelationNode& input, std::size_t scan, const Exprs& key,
+                              bool keeps_unmatched) const {
     HW_ASSIGN(BoundExprs bound, bind_all(key, flow.row));
-    return JoinSide{std::move(flow.rows), std::move(bound), flow.row.size(), keeps_unmatched};
+    JoinSide side{std::move(flow.rows), std::move(bound), flow.row.size(), keeps_unmatched};
+    if (keeps_unmatched || repetitions_ > 0 || !is_scan(input)) return side;
+    side.scan = scan;
+    for (std::size_t i = 0; i < key.size(); ++i) {
+      const Type& type = side.key[i].type();
+      const bool has_literals =
+          type.is(TypeKind::integer) || type.is(TypeKind::bigint) || (type.is(TypeKind::string) && !type.is_own_type());
+      side.columns.push_back(key[i]->kind == ExprKind::column && has_literals ? key[i] : nullptr);
+    }
+    return side;
   }
 
   // The right side is held first, unless the left one is known to be small.
@@ -461,10 +485,13 @@ class PullTreeBuilder {
     if (join.within) return refuse("WITHIN");
     const Exprs wanted = join.condition ? followed_by(used, {join.condition}) : used;
     HW_ASSIGN(Flow left, build(*node.inputs[0], followed_by(wanted, join.left)));
+    const std::size_t left_scan = scans_.size() - 1;
     HW_ASSIGN(Flow right, build(*node.inputs[1], followed_by(wanted, join.right)));
     const bool is_full = join.kind == JoinKind::outer;
-    HW_ASSIGN(JoinSide streamed, side_of(left, join.left, is_full || join.kind == JoinKind::left));
-    HW_ASSIGN(JoinSide held, side_of(right, join.right, is_full || join.kind == JoinKind::right));
+    HW_ASSIGN(JoinSide streamed,
+              side_of(left, *node.inputs[0], left_scan, join.left, is_full || join.kind == JoinKind::left));
+    HW_ASSIGN(JoinSide held,
+              side_of(right, *node.inputs[1], scans_.size() - 1, join.right, is_full || join.kind == JoinKind::right));
     if (left.is_small && !right.is_small) {
       std::swap(held, streamed);
       std::swap(left, right);
@@ -473,24 +500,25 @@ class PullTreeBuilder {
     flow.row.add(left.row);
     BoundExpr condition;
     if (join.condition) {
-      HW_ASSIGN(condition, bind_predicate(*join.condition, context_.scope(flow.row), "JOIN ON"));
+      HW_ASSIGN(condition, bind_predicate(*join.condition, scope(flow.row), "JOIN ON"));
     }
     flow.rows = join_rows(std::move(held), std::move(streamed), std::move(condition));
     return flow;
   }
 
   const RelationContext& context_;
-  ScanPolicy policy_;
+  const ScanPolicy& policy_;
   Position position_;
   std::vector<PullPlan> scans_;
   std::map<const RelationNode*, Flow> shared_;
   int repetitions_ = 0;  // the enclosing parts that run many times
+  mutable bool has_misplaced_parameter_ = false;
 };
 
 }  // namespace
 
 SqlResult<PullTree> plan_pull_tree(const Query& query, const Catalog& catalog, const Properties& properties,
-                                   ScanPolicy policy) {
+                                   const ScanPolicy& policy) {
   if (!query.partition_by.empty())
     return invalid("A pull query cannot have a PARTITION BY clause.", query.partition_by[0]->position);
   HW_ASSIGN(const BoundQuery bound, bind_query(query, catalog, properties, QueryUse::pull));

@@ -17,6 +17,6 @@ struct PullTree {
 };
 
 SqlResult<PullTree> plan_pull_tree(const Query& query, const Catalog& catalog, const Properties& properties,
-                                   ScanPolicy policy = {});
+                                   const ScanPolicy& policy = {});
 
 }  // namespace highwater::sql

@@ -12,6 +12,7 @@
 #include "sql/execution/recomputed_rows.h"
 #include "sql/plan/step_order.h"
 #include "sql/runtime/capture_watch.h"
+#include "streams/state/page_cache.h"
 
 namespace highwater::sql {
 namespace {
@@ -46,6 +47,7 @@ PersistentQueries::PersistentQueries(const ServerSettings& settings, const Comma
       cuts_(cuts),
       log_(std::move(log)),
       memory_(streams::create_memory_pool(settings.cache_bytes, settings.block_cache_bytes)),
+      pages_(std::make_shared<streams::PageCache>(settings.cache_bytes)),
       starter_(settings.runtime.create_task([this] { return activate(); })) {}
 
 void PersistentQueries::start() { starter_.wake(); }
@@ -155,7 +157,8 @@ PersistentQueries::Entry PersistentQueries::create(const Wanted& wanted) {
           query.paused,
           query.resumes,
           wanted.writers,
-          wanted.cut_role};
+          wanted.cut_role,
+          query.indexes};
 }
 
 void PersistentQueries::update(Entry& entry, Wanted wanted) {
@@ -163,10 +166,11 @@ void PersistentQueries::update(Entry& entry, Wanted wanted) {
   if (entry.writers != wanted.writers) entry.supervisor->set_writers(entry.writers = std::move(wanted.writers));
   if (entry.cut_role != wanted.cut_role) entry.supervisor->set_cut_role(entry.cut_role = wanted.cut_role);
   if (entry.plan == query.plan && entry.paused == query.paused && entry.resumes == query.resumes &&
-      entry.stage == query.stage)
+      entry.stage == query.stage && entry.indexes == query.indexes)
     return;
   if (entry.plan != query.plan) replaced_.push_back(entry.supervisor);
-  entry = {entry.supervisor, query.stage, query.plan, query.paused, query.resumes, entry.writers, entry.cut_role};
+  entry = {entry.supervisor, query.stage,   query.plan,     query.paused,
+           query.resumes,    entry.writers, entry.cut_role, query.indexes};
   entry.supervisor->update(query);
 }
 

@@ -16,6 +16,10 @@
 #include "sql/runtime/topic_writers.h"
 #include "streams/runtime/cut_log.h"
 
+namespace highwater::streams {
+class PageCache;
+}
+
 namespace highwater::sql {
 
 class PersistentQueries {
@@ -53,6 +57,8 @@ class PersistentQueries {
   std::optional<RecordErrorCounter> record_errors(const PersistentQuery& query) const;
   // The queries that a deleted topic has stopped. The pointer is the same until they change.
   ApplicationIds stopped() const;
+  // For the scans of all their stores.
+  const std::shared_ptr<streams::PageCache>& pages() const { return pages_; }
   void write_metrics(metrics::TextWriter& out) const;
 
  private:
@@ -66,6 +72,7 @@ class PersistentQueries {
     std::uint64_t resumes = 0;
     streams::Writers writers;
     streams::CutRole cut_role = streams::CutRole::none;
+    std::vector<IndexPtr> indexes = {};
   };
   // How a query of the log must run.
   struct Wanted {
@@ -93,6 +100,7 @@ class PersistentQueries {
   streams::CutLog& cuts_;
   Logger log_;
   std::shared_ptr<streams::MemoryPool> memory_;
+  std::shared_ptr<streams::PageCache> pages_;
   mutable std::mutex mutex_;
   Entries entries_;
   CutUses cut_uses_;

@@ -10,6 +10,7 @@
 #include "common/foundation/base/retry.h"
 #include "common/io/linux/clock.h"
 #include "common/io/linux/wait.h"
+#include "sql/execution/index_order.h"
 #include "sql/formats/internal_format.h"
 #include "sql/plan/final_group.h"
 #include "sql/pull/entry_reader.h"
@@ -23,6 +24,7 @@ namespace {
 using RowSize = std::uint32_t;  // little-endian
 constexpr std::int32_t any_partition = -1;
 constexpr std::size_t rows_per_tick = 4096;
+constexpr std::size_t rows_per_hurried_tick = 64;
 // A server that scans sends an empty row at least once a second.
 constexpr kafka::Milliseconds peer_silence_limit{15'000};
 
@@ -63,6 +65,8 @@ class PullRun {
     running_ = running;
     view_ = &*running->table;
     reader_.emplace(plan_, *view_);
+    // A page that is kept saves little for a few rows.
+    if (!plan_.keys && !query_.never_waits) pages_ = queries.pages();
     HW_ASSIGN(locations_, checked(running_->application.locate_all(view_->store)));
     keys_.clear();
     if (!plan_.keys) return {};
@@ -110,7 +114,7 @@ class PullRun {
     if (is_over()) return {};
     HW_TRY(check_lag(partition));
     if (query_.stop == 0) HW_TRY(check_revision(partition));
-    const streams::OrderedRead how{query_.stop, reader_->is_raw()};
+    const streams::OrderedRead how{query_.stop, reader_->is_raw(), query_.never_waits, pages_};
     streams::Query range{.to = &how,
                          .earliest_start = plan_.earliest_start,
                          .latest_start = plan_.latest_start,
@@ -120,8 +124,11 @@ class PullRun {
     const std::uint64_t before = rows_;
     SqlResult<void> result;
     // For a moment after a change of the table's types, the query that runs may have another order.
-    if (plan_.ranges && plan_.ranges->order == view_->order->name()) {
-      result = read_ranges(range, *plan_.ranges);
+    if (std::optional<SqlResult<void>> indexed = read_index(range)) {
+      result = std::move(*indexed);
+    } else if (plan_.ranges && plan_.ranges->order == view_->order->name()) {
+      result = read_ranges(range, *plan_.ranges, *view_->order, "",
+                           [this](const streams::Event& event) { return &reader_->key_of(event); });
     } else if (!plan_.keys) {
       result = read();
     }
@@ -150,15 +157,34 @@ class PullRun {
     return checked(std::move(read));
   }
 
-  SqlResult<void> read_ranges(streams::Query query, const KeyRanges& wanted) {
-    const auto read = [&](const streams::Cursor& cursor, const std::optional<RangeLimit>& limit) {
+  // Returns nothing if the partition has no index for the query at its cut.
+  std::optional<SqlResult<void>> read_index(const streams::Query& query) {
+    if (!plan_.indexed || query_.stop == 0 || !view_->indexes) return std::nullopt;
+    const OrderedKey& key = *plan_.indexed->key;
+    const KeyRanges& ranges = plan_.indexed->ranges;
+    std::optional<IndexKeyReader> keys;
+    if (ranges.limit) keys.emplace(*plan_.table, key.columns, *view_);
+    const std::uint64_t before = rows_;
+    SqlResult<void> result = read_ranges(query, ranges, key.order, stored_index_name(*view_, key.columns, ranges.order),
+                                         [&](const streams::Event& event) { return keys->read(event); });
+    if (!result && result.error().cause == ErrorCause::snapshot_too_old && rows_ == before) return std::nullopt;
+    return result;
+  }
+
+  // `key_of` may return null or an empty row if it cannot tell an entry's key.
+  SqlResult<void> read_ranges(streams::Query query, const KeyRanges& wanted, const KeyOrder& order,
+                              const std::string& index, const auto& key_of) {
+    const auto read = [&](streams::Cursor cursor, const std::optional<RangeLimit>& limit) {
+      cursor.index = index;
       query.from = &cursor;
-      RangeCounter counter(*view_->order, limit);
+      RangeCounter counter(order, limit);
       return read_store(query, [&](const streams::Event& event) {
+        const Row* key = counter.needs_keys() ? key_of(event) : &no_key_;
         const std::uint64_t before = rows_;
-        if ((limit && !counter.needs(reader_->key_of(event))) || !visit(event)) return false;
-        if (limit && rows_ > before) counter.count(reader_->key_of(event));
-        return true;
+        if (key == nullptr || (key->empty() && key != &no_key_)) return visit(event);
+        if (!counter.needs(*key) || !visit(event)) return false;
+        if (rows_ > before) counter.count(*key);
+        return !counter.is_complete();
       });
     };
     HW_TRY(read({.from = std::string(unplaced_keys)}, std::nullopt));
@@ -167,7 +193,7 @@ class PullRun {
       streams::Cursor cursor{.from = range.from, .to = range.to, .descends = wanted.limit && wanted.limit->descends};
       if (wanted.limit && std::cmp_less(wanted.limit->rows, cursor.page_entries))
         cursor.page_entries = static_cast<std::size_t>(wanted.limit->rows) + 1;
-      HW_TRY(read(cursor, wanted.limit));
+      HW_TRY(read(std::move(cursor), wanted.limit));
     }
     return {};
   }
@@ -211,7 +237,10 @@ class PullRun {
                            : "Its rows are being replaced after a change of the table's definition. Try again later.");
   }
 
-  bool count_visit() { return ++visited_ % rows_per_tick != 0 || (continues_ = sink_.tick()); }
+  bool count_visit() {
+    return (++visited_ & ((query_.never_waits ? rows_per_hurried_tick : rows_per_tick) - 1)) != 0 ||
+           (continues_ = sink_.tick());
+  }
 
   SqlResult<void> conclude(SqlResult<void> result, const PartitionSet& partitions, std::uint64_t rows_before) {
     if (result) done_.insert(partitions.begin(), partitions.end());
@@ -263,7 +292,8 @@ class PullRun {
   SqlResult<void> forward(const Forwarding& forwarding, const std::string& server, const PartitionSet& partitions) {
     if (is_over()) return {};
     if (server.empty()) return unavailable("A partition is currently not assigned to any server.");
-    Json body = forwarding.body;
+    if (query_.never_waits) return unavailable("A partition is on another server.");
+    Json body = forwarding.body();
     Json& list = body.add(std::string(partitions_member(search_)), Json::array());
     for (const std::int32_t partition : partitions) list.push(partition);
     const std::string text = body.dump();
@@ -271,7 +301,7 @@ class PullRun {
     std::string buffer;
     SqlResult<void> result;
     Instant silence = io::deadline_after(peer_silence_limit);
-    http::ClientRequest request{"POST", server + std::string(forwarded_pull_path), forwarding.headers, text,
+    http::ClientRequest request{"POST", server + std::string(forwarded_pull_path), forwarding.headers(), text,
                                 Duration{}};
     request.on_data = [&](std::string_view bytes) {
       result = take_rows(buffer.append(bytes));
@@ -318,6 +348,8 @@ class PullRun {
   RunningQueryPtr running_;
   const TableView* view_ = nullptr;  // of running_
   std::optional<EntryReader> reader_;
+  std::shared_ptr<streams::PageCache> pages_;
+  const Row no_key_;
   std::vector<streams::Location> locations_;
   std::map<std::int32_t, std::vector<Row>> keys_;  // by their expected partition
   PartitionSet done_;                              // in this search
@@ -345,9 +377,11 @@ class ServerPullHost final : public PullHost {
   ServerPullHost(const ScanReader& read, StateBudget& budget, const SpillOpener& spill, RowSink& sink)
       : read_(read), spill_(spill), share_(budget), sink_(sink) {}
 
-  SqlResult<void> read(std::size_t scan, const RowVisitor& visit) override {
+  SqlResult<void> read(std::size_t scan, const RowVisitor& visit) override { return read_joined(scan, {}, visit); }
+  SqlResult<void> read_joined(std::size_t scan, std::span<const JoinedValues> wanted,
+                              const RowVisitor& visit) override {
     VisitingSink sink(visit, sink_);
-    return read_(scan, sink);
+    return read_(scan, wanted, sink);
   }
   bool tick() override { return sink_.tick(); }
   bool resize(std::size_t bytes) override { return share_.resize(bytes); }
@@ -371,6 +405,7 @@ SqlResult<void> run_pull_query(const PullQuery& query, const PersistentQueries& 
     if (result) result = run.read_all(forwarding);
     if (const std::optional<Error>& error = run.final_error()) return std::unexpected(*error);
     if (result || run.is_over()) return {};
+    if (query.never_waits) return result;
     const streams::Status status = queries.report(query.source).status;
     const bool lasts = status.state == streams::State::failed || (status.error && is_unknown_topic(*status.error));
     if ((lasts && !query.source.successor) || queries.is_outdated(query.source) ||
@@ -390,6 +425,26 @@ SqlResult<void> run_local_pull_query(const PullQuery& query, const PersistentQue
   HW_TRY(run.attach(queries));
   for (const std::int32_t partition : partitions) HW_TRY(run.read_partition(partition));
   return {};
+}
+
+bool has_local_indexes(const PersistentQuery& source, const PersistentQueries& queries, const Catalog& catalog,
+                       streams::CutNumber stop) {
+  const RunningQueryPtr running = queries.running(source);
+  if (!running || !running->table) return false;
+  const TableView& view = *running->table;
+  const auto locations = running->application.locate_all(view.store);
+  const streams::OrderedRead how{stop, true};
+  const auto has_index = [&](const IndexPtr& index) {
+    const OrderedKey key(with_key_of(*index, *source.target));
+    const streams::Cursor cursor{.from = std::string(unplaced_keys),
+                                 .index = stored_index_name(view, key.columns, key.order.name())};
+    return std::ranges::all_of(*locations, [&](const streams::Location& it) {
+      return !it.is_local ||
+             running->application.query(view.store, {.from = &cursor, .to = &how, .partition = it.partition},
+                                        [](const streams::Event& /*event*/) { return false; });
+    });
+  };
+  return locations && std::ranges::all_of(catalog.indexes_of(source.target->name), has_index);
 }
 
 SqlResult<void> run_pull_tree(const PullTree& tree, const ScanReader& read, StateBudget& budget,

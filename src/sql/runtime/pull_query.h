@@ -34,13 +34,14 @@ struct PullQuery {
   std::optional<std::int64_t> max_lag;  // of a standby, in changelog records
   ProcessingLog log;
   streams::CutNumber stop = 0;  // the snapshot to read; 0 for the store as it is
+  bool never_waits = false;     // it fails rather than wait for a store, the disk or another server
 };
 
 // The request for another server, which gets partitions_member() added.
 struct Forwarding {
   const http::Client& client;
-  Json body;
-  http::Headers headers;
+  std::function<Json()> body;
+  std::function<http::Headers()> headers;
 };
 
 // Waits up to `limit` for partitions that are moving or restoring.
@@ -49,8 +50,11 @@ SqlResult<void> run_pull_query(const PullQuery& query, const PersistentQueries& 
 // For a forwarded request. Fails at once if a partition is not here.
 SqlResult<void> run_local_pull_query(const PullQuery& query, const PersistentQueries& queries,
                                      const PartitionSet& partitions, Search search, RowSink& sink);
+// Whether this server's partitions of the query's view have all its indexes at the stop.
+bool has_local_indexes(const PersistentQuery& source, const PersistentQueries& queries, const Catalog& catalog,
+                       streams::CutNumber stop);
 // `read` passes the rows of one of the tree's scans to a sink, as run_pull_query() does.
-using ScanReader = std::function<SqlResult<void>(std::size_t scan, RowSink&)>;
+using ScanReader = std::function<SqlResult<void>(std::size_t scan, std::span<const JoinedValues>, RowSink&)>;
 SqlResult<void> run_pull_tree(const PullTree& tree, const ScanReader& read, StateBudget& budget,
                               const SpillOpener& spill, RowSink& sink);
 // An empty row only shows that the server is alive.

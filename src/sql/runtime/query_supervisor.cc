@@ -7,6 +7,7 @@
 
 #include "common/io/linux/clock.h"
 #include "common/io/linux/wait.h"
+#include "sql/execution/index_order.h"
 #include "sql/plan/event_time.h"
 #include "sql/plan/step_order.h"
 #include "sql/runtime/rows_topic.h"
@@ -140,6 +141,7 @@ void QuerySupervisor::update(const PersistentQuery& query) {
   if (has_changed || (query.resumes != query_.resumes && !running_)) supervisor_.restart();
   if (has_changed) has_moved_keys_ = false;
   query_ = query;
+  apply_indexes();
   apply_pause();
   task_.wake();
 }
@@ -164,6 +166,11 @@ void QuerySupervisor::set_cut_role(streams::CutRole role) {
   cut_role_ = role;
   supervisor_.restart();
   task_.wake();
+}
+
+void QuerySupervisor::apply_indexes() {
+  if (running_ && running_->table && running_->plan == query_.plan)
+    set_indexes(*running_->table, query_.target, query_.indexes);
 }
 
 void QuerySupervisor::apply_pause() {
@@ -308,6 +315,7 @@ kafka::Result<RunningQueryPtr> QuerySupervisor::open(const PersistentQuery& quer
   if (cut_role != streams::CutRole::none)
     streams::follow_cuts(topology->graph, {&cuts_, static_cast<std::int64_t>(query.plan->revision),
                                            holds_results && !only_marks, only_marks});
+  if (topology->table) set_indexes(*topology->table, query.target, query.indexes);
   HW_ASSIGN(streams::Application application, streams::Application::start(topology->graph, config, std::move(options)));
   // Otherwise the stored result is better: it has the values that functions such as UUID() gave the result's topic.
   if (query.is_replaced && topology->derived_table) topology->table = std::move(topology->derived_table);
@@ -327,6 +335,7 @@ void QuerySupervisor::start(Lock& lock) {
     log_.info("Started query {}", query.id);
     running_ = std::move(*opened);
     running_->application.set_writers(options_.writers);
+    apply_indexes();
     supervisor_.on_started();
     if (is_outdated(query.plan) || has_other_rights(query, query_) || cut_role != cut_role_) supervisor_.restart();
     return apply_pause();

@@ -106,7 +106,7 @@ class QuerySupervisor {
                   ProcessingLog processing_log, Logger log);
   ~QuerySupervisor() { close(); }
 
-  // After CREATE OR REPLACE, PAUSE or RESUME.
+  // After CREATE OR REPLACE, PAUSE, RESUME or a change of the indexes.
   void update(const PersistentQuery& query);
   void hold(const std::string& reason);
   void set_writers(const streams::Writers& writers);
@@ -144,6 +144,7 @@ class QuerySupervisor {
   bool observe();
   void on_error(const kafka::Error& error);
   void note_error(const std::optional<kafka::Error>& error);
+  void apply_indexes();
   void apply_pause();
   // A hold concerns the owner of the running query, whom a successor may replace.
   bool is_paused() const {

@@ -30,6 +30,7 @@ std::string action_of(const Statement& statement) {
   if (kind == Kind::insert_values) return "INSERT VALUES";
   if (kind == Kind::delete_rows) return verb;
   if (changes_function(kind)) return verb + " FUNCTION";
+  if (changes_index(kind)) return verb + " INDEX";
   if (changes_view(kind)) return verb + " VIEW";
   if (changes_schema(kind)) return verb + " SCHEMA";
   if (changes_database(kind)) return verb + " SOURCE";

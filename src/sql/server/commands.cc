@@ -15,6 +15,7 @@
 #include "sql/server/audit.h"
 #include "sql/server/conditions.h"
 #include "sql/server/database_sources.h"
+#include "sql/server/index_fill.h"
 #include "sql/server/statements.h"
 #include "sql/server/topic_uses.h"
 
@@ -250,12 +251,12 @@ std::string settings_warning(const Session& session, const PersistentQuery& quer
 // Has status 429, as a query that is refused for the same reason.
 SqlResult<void> check_memory_for(const Statement& statement, const Engine& engine) {
   constexpr Kind adding[] = {Kind::create_source, Kind::create_as_select, Kind::insert_select, Kind::alter_source,
-                             Kind::create_type,   Kind::create_function,  Kind::create_view};
+                             Kind::create_type,   Kind::create_function,  Kind::create_view,   Kind::create_index};
   if (std::ranges::count(adding, statement.kind) == 0) return {};
   const Catalog& catalog = engine.catalog();
   const bool exists = statement.kind == Kind::create_type ? catalog.types.contains(statement.name)
                                                           : catalog.find_source(statement.name) != nullptr;
-  if (statement.conditional && exists) return {};
+  if (statement.conditional && exists && statement.kind != Kind::create_index) return {};
   // A statement is parsed, planned, logged and replayed. Each one in progress also copies the engine with the texts of
   // all queries, and there must stay room for those that drop them.
   constexpr std::size_t statement_copies = 32;
@@ -323,6 +324,7 @@ SqlResult<Json> run_one(Session& session, const Statement& statement) {
       rebuilt != copy.queries().end() && rebuilt->second.successor)
     await_replacement(session, rebuilt->second, applied);
   backend.queries.settle();
+  if (statement.kind == Kind::create_index) warn(await_indexes(session, statement.name));
   if (statement.kind == Kind::terminate || statement.kind == Kind::drop_source)
     note_ended_tables(*before, backend.commands, *backend.own_clients, backend.context.log());
   if (applied.topic_to_delete) HW_TRY(environment.delete_topic(*applied.topic_to_delete));
@@ -408,10 +410,11 @@ std::string command_id(const Statement& statement) {
   if (kind == Kind::create_type || kind == Kind::drop_type) type = "type";
   if (changes_function(kind)) type = "function";
   if (changes_view(kind)) type = "view";
+  if (changes_index(kind)) type = "index";
   if (changes_schema(kind)) type = "schema";
   if (changes_database(kind)) type = "source";
-  constexpr Kind dropping[] = {Kind::drop_source, Kind::drop_type,   Kind::drop_function,
-                               Kind::drop_view,   Kind::drop_schema, Kind::drop_database};
+  constexpr Kind dropping[] = {Kind::drop_source, Kind::drop_type,     Kind::drop_function, Kind::drop_view,
+                               Kind::drop_schema, Kind::drop_database, Kind::drop_index};
   const char* action = std::ranges::count(dropping, kind) > 0 ? "drop" : "create";
   if (kind == Kind::alter_source || kind == Kind::rename_view) action = "alter";
   return fmt::format("{}/`{}`/{}", type, statement.name, action);

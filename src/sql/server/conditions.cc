@@ -8,6 +8,7 @@
 #include <tuple>
 #include <utility>
 
+#include "common/foundation/base/utf8.h"
 #include "common/io/linux/wait.h"
 #include "serde/cdc/capture_status.h"
 #include "serde/datetime/calendar.h"
@@ -357,7 +358,9 @@ AnswerCheck::Findings AnswerCheck::find() {
   for (const SourcePtr& source : topics_) add_gaps(*source, nullptr, nullptr, found);
   for (const PersistentQuery* query : upstream_.queries) {
     QueryHealth health = backend.queries.health(*query);
-    FaultsPtr faults = backend.answers.faults_of(*query, health, *session_.state);
+    // The faults of another server's partitions may have to be fetched.
+    const bool would_wait = session_.never_waits && !(health.faults && health.faults->all());
+    FaultsPtr faults = would_wait ? nullptr : backend.answers.faults_of(*query, health, *session_.state);
     // The views of a captured table know which of its columns they use.
     if (query->plan->published_as.empty() || store_ids_.contains(query->id))
       for (const AliasedSource& read : query->plan->analysis.sources)
@@ -449,7 +452,8 @@ SqlResult<std::string> AnswerCheck::verdict(Findings found) const {
   if (cut_ && cut_->number < floor_ && session_.read_point->holds())
     return unavailable(ErrorCause::serialization_failure, "The answer would be incomplete." + text + " Run it again.");
   if (has(partial)) return unavailable("The answer would be incomplete." + text);
-  std::ranges::replace_if(text, [](char letter) { return letter < ' ' || letter > '~'; }, '?');
+  const unsigned highest = is_utf8(text) ? 0xFF : '~';
+  std::ranges::replace_if(text, [&](unsigned char byte) { return byte < ' ' || byte == 0x7F || byte > highest; }, '?');
   return (has(wrong) ? "The answer may be wrong." : "The answer may be old.") + text + age_text();
 }
 

@@ -22,7 +22,7 @@ class AnswerCheck {
   AnswerCheck(Session session, std::span<const PersistentQuery* const> stores, std::vector<SourcePtr> topics = {},
               std::shared_ptr<const Query> select = nullptr);
 
-  // The first four return the warning, in ASCII, or nothing if all is well.
+  // The first four return the warning, as one line of UTF-8, or nothing if all is well.
   // Before a pull query reads. Waits for results that are partial, while `goes_on` returns true.
   SqlResult<std::string> before_rows(const std::function<bool()>& goes_on);
   // Once it has chosen its cut. Is unavailable if a view was partial or wrong at that cut.

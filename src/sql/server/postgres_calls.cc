@@ -27,12 +27,20 @@ using pg::PgResult;
 
 constexpr char postgres_reply_type[] = "application/octet-stream";
 constexpr std::size_t bytes_per_postgres_token = 512;  // with its copies, and its part of a syntax tree
+constexpr std::size_t max_reused_statement_bytes = 16 << 10;
+constexpr std::size_t max_bytes_on_loop = 2 << 10;
+constexpr int runs_between_plans = 32;
+constexpr int max_failed_attempts = 9;
 
 // A push query keeps it after the call has returned.
 struct PostgresReply final : ResultEncoder {
-  pg::Call call;
+  explicit PostgresReply(LinkedCallPtr owner) : linked(std::move(owner)) {}
+
+  const LinkedCallPtr linked;
+  const pg::Call& call = linked->call;
+  std::vector<Oid> parameter_types = call.parameter_types;  // with the inferred ones
   pg::Arguments arguments;
-  pg::Translation translation;
+  std::shared_ptr<const pg::Translation> translation;  // may be null
   std::shared_ptr<const Query> query;
   std::vector<pg::PgColumn> columns;
   std::shared_ptr<const pg::SystemCatalog> system;  // may be null
@@ -42,17 +50,15 @@ struct PostgresReply final : ResultEncoder {
 
   bool only_describes() const override { return call.kind == pg::Call::Kind::describe; }
 
-  SqlResult<void> begin(std::string& out, const Columns& planned, const http::Headers& headers) override {
-    columns = pg::result_columns(*query, planned, translation);
+  SqlResult<void> begin(std::string& out, const Columns& planned, const std::string& warning) override {
+    columns = pg::result_columns(*query, planned, *translation);
     // The precision may depend on a parameter's value.
     if (!call.parameter_types.empty())
       for (pg::PgColumn& column : columns) column.modifier = -1;
     for (pg::PgColumn& column : columns) column.zone = zone;
     HW_TRY(remember(describe(out)));
     HW_TRY(remember(check_interval_style()));
-    for (const auto& [name, value] : headers) {
-      if (name == "Highwater-Notice") pg::append_report(out, pg::Severity::warning, {pg::sqlstate::warning, value});
-    }
+    if (!warning.empty()) pg::append_report(out, pg::Severity::warning, {pg::sqlstate::warning, warning});
     return {};
   }
 
@@ -77,7 +83,7 @@ struct PostgresReply final : ResultEncoder {
   }
 
   PgResult<void> describe(std::string& out) {
-    pg::append_parameter_description(out, call.parameter_types);
+    pg::append_parameter_description(out, parameter_types);
     if (columns.empty()) {
       pg::append_message(out, 'n');
       return {};
@@ -100,7 +106,7 @@ struct PostgresReply final : ResultEncoder {
       return column.format == pg::Format::text && (element != nullptr ? element->oid : column.type) == oids::interval;
     };
     if (only_describes() || std::ranges::none_of(columns, is_interval_text) ||
-        upper_case(property_or(call.settings, "intervalstyle", "postgres")) == "POSTGRES")
+        upper_case(property_or(*call.settings, "intervalstyle", "postgres")) == "POSTGRES")
       return {};
     return pg::pg_error(pg::sqlstate::not_supported,
                         "Intervals can be returned only if IntervalStyle is postgres. Run SET IntervalStyle = "
@@ -113,7 +119,9 @@ struct PostgresReply final : ResultEncoder {
     return invalid(own_error->text);
   }
 
-  pg::PgError error_of(const Error& error) const { return own_error.value_or(translation.error_of(error)); }
+  pg::PgError error_of(const Error& error) const {
+    return own_error.value_or(translation ? translation->error_of(error) : pg::Translation().error_of(error));
+  }
 
   void append_error(std::string& out, const pg::PgError& error) const {
     const std::size_t before =
@@ -138,8 +146,9 @@ std::string command_tag(const Statement& statement, const Catalog& catalog) {
 
 class PostgresCall {
  public:
-  PostgresCall(Session session, std::shared_ptr<PostgresReply> reply)
-      : session_(std::move(session)), reply_(std::move(reply)), call_(reply_->call) {
+  // `prepared` may be null. It returns to its connection if the statement is a pull query.
+  PostgresCall(Session session, std::shared_ptr<PostgresReply> reply, std::unique_ptr<PreparedQuery> prepared = {})
+      : session_(std::move(session)), reply_(std::move(reply)), call_(reply_->call), prepared_(std::move(prepared)) {
     // Drivers write values into strings, where ${name} must stay as it is.
     session_.allows_variables = false;
   }
@@ -152,31 +161,90 @@ class PostgresCall {
     }
     for (const auto& [name, value] : call_.properties) HW_TRY(checked(set_property(session_.overrides, name, value)));
     std::size_t count = 0;
-    for (pg::PgLexer lexer(call_.statement); lexer.next().kind != pg::PgToken::Kind::end;) ++count;
-    HW_TRY(reserve(count * bytes_per_postgres_token + 4 * session_.exchange->request().body.size()));
+    for (Lexer lexer(call_.statement, Spelling::postgres); lexer.next().kind != TokenKind::end;) ++count;
+    HW_TRY(reserve(count * bytes_per_postgres_token));
     HW_ASSIGN(reply_->arguments, pg::Arguments::parse(call_.arguments));
-    HW_ASSIGN(pg::PgTokens tokens, pg::PgTokens::read(call_.statement, count));
-    if (std::ranges::count(call_.parameter_types, oids::unspecified) > 0) HW_TRY(infer_types(tokens));
+    HW_ASSIGN(TokenList tokens, pg::read_tokens(call_.statement, count));
+    if (std::ranges::count(reply_->parameter_types, oids::unspecified) > 0) HW_TRY(infer_types(tokens));
     HW_TRY(recode_parameters());
-    const std::string zone = property_or(call_.settings, "timezone", "UTC");
+    const std::string zone = property_or(*call_.settings, "timezone", "UTC");
     reply_->zone = find_session_zone(zone).value_or(TimeZone());
-    HW_ASSIGN(Statement statement, parse(pg::translate(std::move(tokens), call_.parameter_types,
+    HW_ASSIGN(Statement statement, parse(pg::translate(std::move(tokens), reply_->parameter_types,
                                                        reply_->arguments.parameters, reply_->zone)));
     HW_TRY(check_search_path(statement));
-    HW_TRY(checked(open_system_catalog(session_, statement, call_.settings)));
+    HW_TRY(checked(open_system_catalog(session_, statement, *call_.settings)));
     reply_->system = session_.system;
     set_session_zone(statement, zone);
     // A persistent query outlives its session.
     if (zone != "UTC" && (statement.query || statement.inner)) session_.overrides.emplace(time_zone_property, zone);
     if (statement.kind != StatementKind::select) return run_other(statement);
     reply_->query = statement.query;
-    if (property_or(call_.settings, recency_property, "") == "on")
+    if (property_or(*call_.settings, recency_property, "") == "on")
       session_.overrides[std::string(recency_property)] = "true";
-    return checked(run_select(session_, statement, {ResultFormat::Items::encoded, false, postgres_reply_type, reply_}));
+    if (prepared_ && !session_.system && statement.query->emit == Emit::none) remember(statement, count);
+    return checked(run_select(session_, statement, format()));
+  }
+
+  // Returns whether it has responded.
+  bool run(const ReusablePlan& plan) {
+    if (!plan.serves(call_, session_.state) || !reserve(0)) return false;
+    PgResult<pg::Arguments> arguments = pg::Arguments::parse(call_.arguments);
+    if (!arguments) return false;
+    reply_->arguments = std::move(*arguments);
+    reply_->parameter_types = plan.parameter_types;
+    reply_->translation = plan.translation;
+    reply_->zone = plan.zone;
+    reply_->query = plan.statement.query;
+    session_.overrides = plan.overrides;
+    if (!recode_parameters() || !plan.has_values(reply_->arguments)) return false;
+    std::optional<Exprs> parameters = open_parameters(*plan.translation);
+    return parameters && run_planned(session_, plan.statement, plan.plans, std::move(*parameters), format());
   }
 
  private:
   const Catalog& catalog() const { return session_.engine().catalog(); }
+  ResultFormat format() const { return {ResultFormat::Items::encoded, false, postgres_reply_type, reply_}; }
+
+  std::optional<Exprs> open_parameters(const pg::Translation& translation) const {
+    const std::vector<pg::Parameter>& values = reply_->arguments.parameters;
+    Exprs nodes;
+    for (const pg::Translation::OpenParameter& open : translation.open) {
+      if (open.index >= values.size()) return std::nullopt;
+      nodes.push_back(pg::parameter_node(open, reply_->parameter_types[open.index], values[open.index], reply_->zone));
+      if (!nodes.back()) return std::nullopt;
+    }
+    return nodes;
+  }
+
+  void remember(const Statement& written, std::size_t tokens) {
+    if (prepared_->patience-- == 0) {
+      prepared_->patience = runs_between_plans;
+      if (auto plan = make_reusable_plan(written, tokens)) prepared_->plan = std::move(plan);
+    }
+    reply_->linked->prepared->put(std::move(prepared_));
+  }
+
+  std::unique_ptr<ReusablePlan> make_reusable_plan(const Statement& written, std::size_t count) {
+    const LogStatePtr state = session_.state;
+    const std::vector<pg::Parameter>& values = reply_->arguments.parameters;
+    PgResult<TokenList> tokens = pg::read_tokens(call_.statement, count);
+    if (!tokens || !reserve(count * bytes_per_postgres_token)) return nullptr;
+    auto translation = pg::translate_for_reuse(std::move(*tokens), reply_->parameter_types, values, reply_->zone);
+    const std::optional<Exprs> parameters = translation ? open_parameters(*translation) : std::nullopt;
+    if (!parameters) return nullptr;
+    SqlResult<Statement> open = parse_statement({translation->text}, nullptr, catalog().view_lookup());
+    if (!open || open->kind != StatementKind::select) return nullptr;
+    set_session_zone(*open, written.query->session_zone);
+    std::optional<PullPlans> plans = plan_for_reuse(session_, *open, *parameters, written);
+    if (!plans || session_.state != state) return nullptr;
+    std::map<std::size_t, pg::Parameter> fixed;
+    for (const std::size_t index : translation->written)
+      fixed[index] = index < values.size() ? values[index] : pg::Parameter();
+    return std::make_unique<ReusablePlan>(state, call_.settings, call_.properties, std::move(fixed),
+                                          reply_->parameter_types,
+                                          std::make_shared<pg::Translation>(std::move(*translation)), reply_->zone,
+                                          session_.overrides, std::move(*open), std::move(*plans));
+  }
 
   template <class T>
   PgResult<T> checked(SqlResult<T> result) const {
@@ -188,23 +256,26 @@ class PostgresCall {
     }
   }
 
+  // Also for the copies of the call.
   PgResult<void> reserve(std::size_t bytes) const {
+    bytes += 5 * (call_.statement.size() + call_.arguments.size());
     if (const auto fits = session_.exchange->request().reserve(bytes); !fits)
       return std::unexpected(postgres_error(fits.error()));
     return {};
   }
 
   PgResult<Statement> parse(PgResult<pg::Translation> translation) {
-    HW_ASSIGN(reply_->translation, std::move(translation));
-    return checked(session_.parse({reply_->translation.text}));
+    HW_TRY(translation);
+    reply_->translation = std::make_shared<pg::Translation>(std::move(*translation));
+    return checked(session_.parse({reply_->translation->text}));
   }
 
   // A name without a schema is always in public, so the statement must not mean another one in PostgreSQL.
   PgResult<void> check_search_path(const Statement& statement) const {
     const bool creates = creates_source(statement.kind) || statement.kind == StatementKind::create_view;
-    for (const std::string& item : list_items(property_or(call_.settings, "search_path", ""))) {
+    for (const std::string& item : list_items(property_or(*call_.settings, "search_path", ""))) {
       const std::string schema =
-          swap_case(item == "$user" ? property_or(call_.settings, "session_authorization", "") : item);
+          swap_case(item == "$user" ? property_or(*call_.settings, "session_authorization", "") : item);
       if (schema == "PUBLIC") break;
       if (!catalog().schemas.contains(schema)) continue;
       const auto is_hidden = [&](const std::string& name) { return catalog().has_relation(schema + '.' + name); };
@@ -218,13 +289,13 @@ class PostgresCall {
     return {};
   }
 
-  PgResult<void> infer_types(const pg::PgTokens& tokens) {
-    HW_ASSIGN(const Statement statement, parse(pg::translate_with_placeholders(tokens, call_.parameter_types)));
-    HW_TRY(checked(open_system_catalog(session_, statement, call_.settings)));
+  PgResult<void> infer_types(const TokenList& tokens) {
+    HW_ASSIGN(const Statement statement, parse(pg::translate_with_placeholders(tokens, reply_->parameter_types)));
+    HW_TRY(checked(open_system_catalog(session_, statement, *call_.settings)));
     HW_TRY(check_names(statement));  // the types would tell something about a hidden source
     const Catalog with_system = session_.system ? session_.system->catalog_for(*statement.query, catalog()) : Catalog();
     pg::infer_parameter_types(statement, session_.system ? with_system : catalog(), postgres_expression_rules(),
-                              call_.parameter_types);
+                              reply_->parameter_types);
     return {};
   }
 
@@ -235,12 +306,12 @@ class PostgresCall {
   }
 
   PgResult<void> recode_parameters() {
-    const pg::Encoding encoding = pg::client_encoding(call_.settings);
+    const pg::Encoding encoding = pg::client_encoding(*call_.settings);
     std::vector<pg::Parameter>& all = reply_->arguments.parameters;
-    for (std::size_t i = 0; i < std::min(all.size(), call_.parameter_types.size()) && encoding != pg::Encoding::utf8;
+    for (std::size_t i = 0; i < std::min(all.size(), reply_->parameter_types.size()) && encoding != pg::Encoding::utf8;
          ++i) {
       if (!all[i].bytes) continue;
-      HW_ASSIGN(all[i].bytes, pg::to_utf8(*all[i].bytes, call_.parameter_types[i], all[i].format, encoding));
+      HW_ASSIGN(all[i].bytes, pg::to_utf8(*all[i].bytes, reply_->parameter_types[i], all[i].format, encoding));
     }
     return {};
   }
@@ -320,9 +391,56 @@ class PostgresCall {
 
   Session session_;
   std::shared_ptr<PostgresReply> reply_;
-  pg::Call& call_;
+  const pg::Call& call_;
+  std::unique_ptr<PreparedQuery> prepared_;
   std::string out_;
 };
+
+// Fails where the user's rights would have to be fetched.
+class CachedRightsUser final : public services::User {
+ public:
+  explicit CachedRightsUser(services::UserPtr user) : user_(std::move(user)) {}
+
+  bool is_anonymous() const override { return user_->is_anonymous(); }
+  bool acts_as_service() const override { return user_->acts_as_service(); }
+  const std::string& principal() const override { return user_->principal(); }
+  const std::string& id() const override { return user_->id(); }
+  kafka::Config client_config(kafka::Config base) const override { return user_->client_config(std::move(base)); }
+  std::optional<bool> may_cached(const services::Permission& permission) const override {
+    return user_->may_cached(permission);
+  }
+  Result<bool> may(const services::Permission& permission) const override {
+    if (const std::optional<bool> allowed = may_cached(permission)) return *allowed;
+    return failure(would_wait().error().text);
+  }
+  Result<std::vector<bool>> may_each(api::AclOperation /*operation*/, api::AclResource /*resource*/,
+                                     std::span<const std::string> /*names*/) const override {
+    return failure(would_wait().error().text);
+  }
+
+ private:
+  services::UserPtr user_;
+};
+
+bool may_have_plan(const LinkedCall& linked) {
+  const pg::Call& call = linked.call;
+  return linked.prepared && call.is_prepared && call.kind == pg::Call::Kind::execute &&
+         call.statement.size() <= max_reused_statement_bytes;
+}
+
+bool answer_at_once(Backend& backend, const LinkedCallPtr& linked, const http::ExchangePtr& exchange,
+                    const ReusablePlan& plan) {
+  Session session{.backend = backend,
+                  .exchange = exchange,
+                  .user = std::make_shared<CachedRightsUser>(services::user_of(exchange->request())),
+                  .state = backend.commands.state(),
+                  .memory = nullptr,
+                  .read_point = linked->read_point,
+                  .changes = linked->changes,
+                  .transaction = linked->epoch,
+                  .never_waits = true};
+  return PostgresCall(std::move(session), std::make_shared<PostgresReply>(linked)).run(plan);
+}
 
 }  // namespace
 
@@ -336,47 +454,49 @@ pg::PgError postgres_error(const http::Rejection& rejection) {
   return {state::internal_error, rejection.message};
 }
 
-void CallLinks::add(const http::Request& request, CallLink link) {
-  const MutexLock lock(mutex_);
-  links_[request.usage.get()] = std::move(link);
-}
-
-void CallLinks::remove(const http::Request& request) {
-  const MutexLock lock(mutex_);
-  links_.erase(request.usage.get());
-}
-
-std::optional<CallLink> CallLinks::find(const http::Request& request) const {
-  const MutexLock lock(mutex_);
-  const auto found = links_.find(request.usage.get());
-  return found == links_.end() ? std::nullopt : std::optional(found->second);
-}
-
-void run_postgres_call(Backend& backend, const CallLinks& links, const http::ExchangePtr& exchange) {
-  std::optional<pg::Call> call = pg::Call::decode(exchange->request().body);
-  if (!call)
-    return exchange->respond(generic_error(400, "This path is internal to the listener for PostgreSQL's clients."));
-  std::string out;
-  if (call->kind == pg::Call::Kind::login) {
+void try_postgres_call(Backend& backend, const LinkedCallPtr& linked, const http::ExchangePtr& exchange) {
+  if (linked->call.kind == pg::Call::Kind::login) {
+    std::string out;
     pg::MessageWriter(out, 'C').text("LOGIN");
     return exchange->respond({200, postgres_reply_type, std::move(out)});
   }
+  // The others may have to wait for a cut.
+  if (!may_have_plan(*linked) || linked->call.statement.size() + linked->call.arguments.size() > max_bytes_on_loop ||
+      linked->read_point->holds() || !linked->changes->is_empty())
+    return;
+  std::unique_ptr<PreparedQuery> query = linked->prepared->take(linked->call);
+  const ReusablePlan* plan = query->plan.get();
+  if (query->thread_runs > 0) {
+    --query->thread_runs;
+  } else if (plan != nullptr && plan->plans.may_be_short() &&
+             property_or(plan->overrides, recency_property, "") != "true") {
+    const bool has_answered = answer_at_once(backend, linked, exchange, *plan);
+    query->failed_attempts = has_answered ? 0 : std::min(query->failed_attempts + 1, max_failed_attempts);
+    query->thread_runs = (1 << query->failed_attempts) / 4;
+    if (has_answered) query->patience = runs_between_plans;
+  }
+  if (plan != nullptr || query->patience != PreparedQuery().patience) linked->prepared->put(std::move(query));
+}
+
+void run_postgres_call(Backend& backend, const LinkedCallPtr& linked, const http::ExchangePtr& exchange) {
   SqlResult<Session> session = Session::open(backend, exchange, Json::object());
   if (!session) return exchange->respond(generic_error(session.error()));
-  // Without a link, no connection could commit changes, so they are refused as those of another transaction.
-  const CallLink unlinked{session->read_point, session->changes, session->changes->epoch() + 1};
-  const CallLink link = links.find(exchange->request()).value_or(unlinked);
-  session->read_point = link.read_point;
-  session->changes = link.changes;
-  session->transaction = link.epoch;
-  call->place = link.place;
-  if (call->kind == pg::Call::Kind::declare) session->read_stage = ReadStage::declare;
-  if (call->kind == pg::Call::Kind::fetch) session->read_stage = ReadStage::fetch;
-  const auto reply = std::make_shared<PostgresReply>();
-  reply->call = std::move(*call);
-  const PgResult<void> result = PostgresCall(std::move(*session), reply).run();
+  const pg::Call& call = linked->call;
+  session->read_point = linked->read_point;
+  session->changes = linked->changes;
+  session->transaction = linked->epoch;
+  if (call.kind == pg::Call::Kind::declare) session->read_stage = ReadStage::declare;
+  if (call.kind == pg::Call::Kind::fetch) session->read_stage = ReadStage::fetch;
+  std::unique_ptr<PreparedQuery> query = may_have_plan(*linked) ? linked->prepared->take(call) : nullptr;
+  if (query && query->plan && !query->plan->serves(call, session->state)) *query = {std::move(query->key)};
+  if (query && query->plan && PostgresCall(*session, std::make_shared<PostgresReply>(linked)).run(*query->plan)) {
+    query->patience = runs_between_plans;
+    return linked->prepared->put(std::move(query));
+  }
+  const auto reply = std::make_shared<PostgresReply>(linked);
+  const PgResult<void> result = PostgresCall(std::move(*session), reply, std::move(query)).run();
   if (result) return;
-  out = reply->progress;
+  std::string out = reply->progress;
   reply->append_error(out, result.error());
   exchange->respond({200, postgres_reply_type, std::move(out)});
 }

@@ -1,33 +1,28 @@
-// Describes or runs one statement for a client of PostgreSQL. sql/pgwire/call.h defines the request and the response.
+// Describes or runs one statement for a client of PostgreSQL. sql/pgwire/call.h defines the call and the reply.
 #pragma once
 
+#include <memory>
+
 #include "sql/pgwire/call.h"
+#include "sql/server/prepared_queries.h"
 #include "sql/server/session.h"
 
 namespace highwater::sql {
 
-// What a connection lends to one of its calls.
-struct CallLink {
+// A call, and what its connection lends to it.
+struct LinkedCall {
+  pg::Call call;
   std::shared_ptr<ReadPoint> read_point;
   std::shared_ptr<OwnChanges> changes;
   OwnChanges::Epoch epoch = 0;
-  pg::Call::Place place = pg::Call::Place::block;
+  std::shared_ptr<PreparedQueries> prepared;  // null in a login
 };
+using LinkedCallPtr = std::shared_ptr<const LinkedCall>;
 
-// Finds it by the call's request, so no client of the HTTP server can name one. Thread-safe.
-class CallLinks {
- public:
-  void add(const http::Request& request, CallLink link);
-  void remove(const http::Request& request);
-  std::optional<CallLink> find(const http::Request& request) const;
-
- private:
-  mutable Mutex mutex_;
-  std::map<const http::RequestUsage*, CallLink> links_ HW_GUARDED_BY(mutex_);
-};
-
+// For the event loop: responds only if that is possible without waiting and with little work, and else has no effect.
+void try_postgres_call(Backend& backend, const LinkedCallPtr& linked, const http::ExchangePtr& exchange);
 // Blocks for as long as a pull query runs.
-void run_postgres_call(Backend& backend, const CallLinks& links, const http::ExchangePtr& exchange);
+void run_postgres_call(Backend& backend, const LinkedCallPtr& linked, const http::ExchangePtr& exchange);
 pg::PgError postgres_error(const http::Rejection& rejection);
 
 }  // namespace highwater::sql

@@ -3,6 +3,7 @@
 #include <fmt/core.h>
 
 #include <algorithm>
+#include <functional>
 #include <map>
 
 #include "common/foundation/crypto/base64.h"
@@ -18,29 +19,35 @@ namespace highwater::sql {
 namespace {
 
 constexpr char postgres_listener_key[] = "highwater.sql.postgres.listener";
-constexpr char postgres_call_path[] = "/highwater/postgres";
 // While memory is short, a connection beyond these must replace one that has been idle for so long.
 constexpr std::size_t connections_under_pressure = 32;
 constexpr Duration replaceable_idle_time = Duration::from_seconds(10);
 
+// No client of HTTP can reach it. It gives the calls their name in the metrics and in the audit log.
+const http::Route& postgres_route() {
+  static const http::Route route{.method = "POST",
+                                 .pattern = "/highwater/postgres",
+                                 .options = {.run = http::Run::thread, .audit = http::Audit::denials}};
+  return route;
+}
+
 class StreamReply final : public pg::Reply {
  public:
-  // `point` is the call's, and `own_point` the connection's.
-  StreamReply(http::Dispatcher& dispatcher, http::StreamPtr stream, CallLinks& links, std::shared_ptr<ReadPoint> point,
+  // `own_point` is the connection's.
+  StreamReply(Backend& backend, http::Dispatcher& dispatcher, http::StreamPtr stream, const LinkedCallPtr& call,
               ReadPoint& own_point)
       : dispatcher_(dispatcher),
         stream_(std::move(stream)),
-        links_(links),
-        point_(std::move(point)),
+        direct_{std::bind_front(try_postgres_call, std::ref(backend), call),
+                std::bind_front(run_postgres_call, std::ref(backend), call)},
+        point_(call->read_point),
         own_point_(own_point) {}
-  ~StreamReply() override {
-    links_.remove(stream_->request());
-    stream_->close();
-  }
+  ~StreamReply() override { stream_->close(); }
 
   pg::PgResult<void> read(std::string& out) override {
     using enum http::Stream::Phase;
-    dispatcher_.advance(stream_);
+    dispatcher_.advance(stream_, &direct_);
+    if (stream_->progress().is_dispatched) direct_ = {};
     const http::Stream::Status status = stream_->status();
     if (status.phase == pending) return {};
     if (status.phase == aborted || (status.phase == finished && status.queued == 0))
@@ -72,7 +79,7 @@ class StreamReply final : public pg::Reply {
  private:
   http::Dispatcher& dispatcher_;
   http::StreamPtr stream_;
-  CallLinks& links_;
+  http::DirectCall direct_;
   std::shared_ptr<ReadPoint> point_;
   ReadPoint& own_point_;
   bool has_begun_ = false;
@@ -82,10 +89,10 @@ class PostgresSession;
 
 // Only the event loop uses it.
 struct PostgresSessions {
+  Backend& backend;
   bool needs_tls;
   bool needs_password;
   services::LoginMethods methods;
-  std::shared_ptr<CallLinks> links = std::make_shared<CallLinks>();  // the handlers use it too
   std::map<std::string, PostgresSession*, std::less<>> by_key = {};  // those that have logged in
 };
 
@@ -149,14 +156,15 @@ class PostgresSession final : public http::Session, private pg::ConnectionHost {
     }
   }
 
-  std::unique_ptr<pg::Reply> start(const pg::Call& call) override {
-    const http::StreamPtr stream = dispatcher_.open({"POST", postgres_call_path, headers_}, source_);
-    std::shared_ptr<ReadPoint> point = point_for(call);
-    all_->links->add(stream->request(), {point, changes_, changes_->epoch(), call.place});
-    dispatcher_.receive_body(*stream, call.encode());
-    stream->end_body();
+  std::unique_ptr<pg::Reply> start(pg::Call call) override {
+    const http::Route& route = postgres_route();
+    const http::StreamPtr stream = dispatcher_.open_direct({route.method, route.pattern, headers_}, source_, route);
     if (call.kind == pg::Call::Kind::login) login_usage_ = stream->request().usage;
-    return std::make_unique<StreamReply>(dispatcher_, stream, *all_->links, std::move(point), *read_point_);
+    std::shared_ptr<ReadPoint> point = point_for(call);
+    call.snapshot.reset();
+    const auto linked =
+        std::make_shared<LinkedCall>(std::move(call), std::move(point), changes_, changes_->epoch(), prepared_);
+    return std::make_unique<StreamReply>(all_->backend, dispatcher_, stream, linked, *read_point_);
   }
 
   std::shared_ptr<ReadPoint> point_for(const pg::Call& call) {
@@ -212,6 +220,7 @@ class PostgresSession final : public http::Session, private pg::ConnectionHost {
                           "Too many connections. Close one, or raise highwater.http.max.connections.");
     HW_TRY(make_room());
     memory_ = http::Reservation(login_usage_);
+    prepared_ = std::make_shared<PreparedQueries>(login_usage_);
     do {
       key_ = crypto::secure_random(8);
       key_[0] &= 0x7F;  // clients take the first half for a process id
@@ -237,6 +246,7 @@ class PostgresSession final : public http::Session, private pg::ConnectionHost {
   std::string key_;
   const std::shared_ptr<ReadPoint> read_point_ = std::make_shared<ReadPoint>();
   const std::shared_ptr<OwnChanges> changes_ = std::make_shared<OwnChanges>();
+  std::shared_ptr<PreparedQueries> prepared_;
   Instant last_active_;
   std::unique_ptr<pg::Connection> connection_;
 };
@@ -255,17 +265,14 @@ Result<void> listen_for_postgres(Backend& backend) {
         fmt::format("{}: a server with ksql.queries.file does not accept statements", postgres_listener_key));
   const bool has_tls =
       std::ranges::any_of(context.urls(), [](const std::string& it) { return it.starts_with("https:"); });
-  const auto sessions = std::make_shared<PostgresSessions>(has_tls, context.requires_login(), context.login_methods());
+  const auto sessions =
+      std::make_shared<PostgresSessions>(backend, has_tls, context.requires_login(), context.login_methods());
   const Result<io::Address> address = http::listen_for_protocol(
       context.server(), {url->host, url->port},
       [sessions](http::Dispatcher& dispatcher, const http::RequestSource& source, http::SessionBuffers& buffers) {
         return std::make_unique<PostgresSession>(sessions, dispatcher, source, buffers);
       });
   if (!address) return failure(fmt::format("{}; check the setting {}", address.error().text, postgres_listener_key));
-  context.router().add_async(
-      "POST", postgres_call_path,
-      [&backend, links = sessions->links](const http::ExchangePtr& it) { run_postgres_call(backend, *links, it); },
-      {.run = http::Run::thread, .audit = http::Audit::denials, .accepts = {.members = "*"}});
   context.log().info("PostgreSQL's clients can connect to {}", io::address_text(*address));
   if (!url->is_loopback() && !(has_tls && context.requires_login()))
     context.log().warn(

@@ -33,6 +33,8 @@ namespace {
 
 using Operation = api::AclOperation;
 
+constexpr kafka::Milliseconds max_time_on_loop{2};
+
 std::string new_query_id(std::string_view prefix) {
   std::uint64_t number = 0;
   std::memcpy(&number, crypto::secure_random(sizeof(number)).data(), sizeof(number));
@@ -81,8 +83,14 @@ bool is_small_lookup(const PullPlan& plan) {
 
 class QueryRequest {
  public:
-  QueryRequest(Session& session, const Statement& statement, const Json& body, ResultFormat format)
-      : session_(session), backend_(session.backend), statement_(statement), body_(body), format_(std::move(format)) {
+  QueryRequest(Session& session, const Statement& statement, const Json& body, ResultFormat format,
+               Exprs parameters = {})
+      : session_(session),
+        backend_(session.backend),
+        statement_(statement),
+        body_(body),
+        format_(std::move(format)),
+        parameters_(std::move(parameters)) {
     open_->query.statement = statement.text;
     open_->query.creator = session.owner_name();
     open_->owner = session.user->principal();
@@ -91,26 +99,52 @@ class QueryRequest {
   QueryRequest(const QueryRequest&) = delete;
   QueryRequest& operator=(const QueryRequest&) = delete;
   ~QueryRequest() {
-    if (open_) backend_.open_queries.remove(*open_);
+    if (open_ && !open_->query.id.empty()) backend_.open_queries.remove(*open_);
+  }
+
+  // Runs and sends nothing.
+  std::optional<PullPlans> plan() {
+    only_plans_ = true;
+    return run_once() ? std::move(planned_) : std::nullopt;
+  }
+
+  // Only the first attempt has the plans.
+  SqlResult<void> run(const PullPlans& plans) {
+    HW_TRY(check_named_sources(session_, statement_));
+    open_->is_pull = true;
+    properties_ = &plans.properties;
+    sort_ = plans.sort ? &*plans.sort : nullptr;
+    std::vector<PullPlan> scans;
+    for (const PullPlan& scan : plans.tree.scans) {
+      HW_ASSIGN(scans.emplace_back(), with_parameters(scan, parameters_));
+    }
+    if (!plans.tree.rows) HW_TRY(require(*session_.user, Operation::read, scans[0].table->topic));
+    SqlResult<void> result = plans.tree.rows ? run_tree(plans.tree, scans) : run_scan(scans[0]);
+    return prepare_repeat() ? run() : result;
   }
 
   // An error has not been sent yet.
   SqlResult<void> run() {
-    for (;; ++repeats_) {
-      SqlResult<void> result = run_once();
-      if (!std::exchange(is_outdated_, false)) return result;
-      session_.state = backend_.commands.state();
-      sort_.reset();
-    }
+    for (;;)
+      if (SqlResult<void> result = run_once(); !prepare_repeat()) return result;
   }
 
  private:
+  bool prepare_repeat() {
+    if (!std::exchange(is_outdated_, false)) return false;
+    session_.state = backend_.commands.state();
+    sort_ = nullptr;
+    ++repeats_;
+    return true;
+  }
+
   SqlResult<void> run_once() {
     if (statement_.kind == StatementKind::print && !is_forwarded()) return print();
     if (statement_.kind != StatementKind::select) return invalid("Send this statement to /ksql.", statement_.position);
     const Query& query = *statement_.query;
     HW_TRY(check_named_sources(session_, statement_));
-    properties_ = session_.properties();
+    own_properties_ = session_.properties();
+    properties_ = &own_properties_;
     open_->is_pull = query.emit == Emit::none;
     if (session_.system) {
       with_system_ = session_.system->catalog_for(query, session_.engine().catalog());
@@ -130,14 +164,15 @@ class QueryRequest {
     if (open_->is_pull && !is_forwarded() && expands_table_rows(query_, catalog())) return pull_combined(query);
     if (open_->is_pull) HW_TRY(check_pull(source->kind));
     if (open_->is_pull && !query.order_by.empty()) {
-      HW_ASSIGN(sort_, plan_sort(query_, catalog()));
+      HW_ASSIGN(own_sort_, plan_sort(query_, catalog()));
+      sort_ = &*own_sort_;
     }
     if (open_->is_pull && source->kind == SourceKind::table) return pull();
     if (is_forwarded())
       return invalid(
           "This request is marked as forwarded by another SQL server, but only pull queries on tables can be "
           "forwarded.");
-    return push();
+    return parameters_.empty() && !only_plans_ ? push() : misplaced_parameter();
   }
 
   const Catalog& catalog() const { return session_.system ? with_system_ : session_.engine().catalog(); }
@@ -170,7 +205,7 @@ class QueryRequest {
 
   SqlResult<void> check_pull(SourceKind kind) const {
     for (const char* name : {"ksql.pull.queries.enable", "ksql.query.pull.stream.enabled"}) {
-      if (!is_enabled(properties_, name))
+      if (!is_enabled(*properties_, name))
         return invalid(fmt::format("{} is false. Add EMIT CHANGES for a push query.", name));
       if (kind == SourceKind::table) break;
     }
@@ -201,14 +236,29 @@ class QueryRequest {
            (has_become_partial_ || std::ranges::any_of(named_sources(*statement_.query), is_replaced));
   }
 
+  // Responds if too many are open.
+  bool add_open_query(std::string_view prefix) {
+    open_->query.id = new_query_id(prefix);
+    const SqlResult<void> added = backend_.open_queries.add(open_);
+    if (!added) session_.exchange->respond(generic_error(added.error()));
+    return added.has_value();
+  }
+
+  // It counts as a query only once it has its answer. The text of a warning may depend on rights that are not cached.
+  SqlResult<void> respond_at_once(std::string_view prefix, Page page,
+                                  const std::function<SqlResult<StreamedQueryPtr>(ResultWriter&)>& work) {
+    ResultWriter writer(*open_, format_, page.limit, page.offset);
+    writer.hurry(io::deadline_after(max_time_on_loop));
+    if (!work(writer) || writer.has_failed() || !condition_.empty()) return would_wait();
+    if (add_open_query(prefix)) writer.finish({});
+    return {};
+  }
+
   // Runs `work` unless too many queries are open. If it returns a query, a task continues the response.
   SqlResult<void> respond(std::string_view prefix, Page page,
                           const std::function<SqlResult<StreamedQueryPtr>(ResultWriter&)>& work) {
-    open_->query.id = new_query_id(prefix);
-    if (const auto added = backend_.open_queries.add(open_); !added) {
-      session_.exchange->respond(generic_error(added.error()));
-      return {};
-    }
+    if (session_.never_waits) return respond_at_once(prefix, page, work);
+    if (!add_open_query(prefix)) return {};
     auto writer = std::make_unique<ResultWriter>(*open_, format_, page.limit, page.offset);
     SqlResult<StreamedQueryPtr> query = work(*writer);
     is_outdated_ = !query && query.error().kind == ErrorKind::unavailable && !writer->has_begun() &&
@@ -244,12 +294,12 @@ class QueryRequest {
 
   SqlResult<void> push() {
     HW_TRY(make_renewable(session_, *open_));
-    HW_ASSIGN(const PlanPtr plan, plan_push_query(planned_query(), session_.engine(), properties_, *session_.clients));
+    HW_ASSIGN(const PlanPtr plan, plan_push_query(planned_query(), session_.engine(), *properties_, *session_.clients));
     Columns columns = result_columns(plan->columns);
     HW_TRY(session_.rights().to_read(*plan));
     if (only_describes()) return describe(columns);
     if (!open_->is_pull) open_->query.plan = plan;
-    const std::string_view prefix = open_->is_pull ? "PULL" : push_prefix(*plan, properties_);
+    const std::string_view prefix = open_->is_pull ? "PULL" : push_prefix(*plan, *properties_);
     return respond(prefix, written_page(), [&](ResultWriter& writer) -> SqlResult<StreamedQueryPtr> {
       const RegistryPtr& registry = session_.registry;
       const std::vector<SourcePtr> topics = sources_of(*plan);
@@ -267,26 +317,25 @@ class QueryRequest {
       if (!open_->is_pull) {
         HW_ASSIGN(condition_, check.while_pushing());
       }
-      const http::Headers notice = notice_of({}, plan->warnings());
-      HW_ASSIGN(auto reader, open_sources(*plan, properties_, *session_.clients, registry));
+      std::string notice = notice_of({}, plan->warnings());
+      HW_ASSIGN(auto reader, open_sources(*plan, *properties_, *session_.clients, registry));
       if (open_->is_pull) reader->end_at(cut_.ends);
       for (Column& column : columns) column.role = ColumnRole::value;
-      http::Headers headers = key_column_header(*plan);
-      headers.insert(headers.end(), notice.begin(), notice.end());
-      HW_TRY(writer.start(std::move(columns), ResultWriter::Delivery::streamed, headers));
+      HW_TRY(writer.start(std::move(columns), ResultWriter::Delivery::streamed, std::move(notice),
+                          key_column_header(*plan)));
       const auto may_fail = [](const SourcePtr& source) { return source->derived || source->has_envelope; };
       if (!open_->is_pull && (writer.takes_notices() || std::ranges::any_of(topics, may_fail)))
         writer.follow({condition_, remarks_, [own = std::move(check)]() mutable { return own.while_pushing(); }});
       const ExecutionContext execution{registry, backend_.processing_log.for_query(open_->query.id)};
-      return start_push_query(plan, sort_, std::move(reader),
-                              {execution, backend_.settings, properties_, backend_.push_state, writer, open_->status,
+      return start_push_query(plan, sort_ != nullptr ? own_sort_ : std::nullopt, std::move(reader),
+                              {execution, backend_.settings, *properties_, backend_.push_state, writer, open_->status,
                                session_.clients, backend_.own_clients, backend_.commands, backend_.queries});
     });
   }
 
   ScanPolicy scan_policy() const {
-    return {is_enabled(properties_, "ksql.query.pull.table.scan.enabled"),
-            is_enabled(properties_, "ksql.query.pull.range.scan.enabled")};
+    return {is_enabled(*properties_, "ksql.query.pull.table.scan.enabled"),
+            is_enabled(*properties_, "ksql.query.pull.range.scan.enabled"), parameters_};
   }
 
   SqlResult<const PersistentQuery*> maintainer_of(const Source& table) const {
@@ -304,20 +353,19 @@ class QueryRequest {
                                           : found->position);
   }
 
-  bool reads_standbys() const { return is_enabled(properties_, "ksql.query.pull.enable.standby.reads"); }
+  bool reads_standbys() const { return is_enabled(*properties_, "ksql.query.pull.enable.standby.reads"); }
 
   PullQuery pull_query(const PullPlan& plan, const PersistentQuery& source) const {
     return {plan,
             source,
             reads_standbys(),
-            whole_number<std::int64_t>(property_or(properties_, max_lag_property, "")),
+            whole_number<std::int64_t>(property_or(*properties_, max_lag_property, "")),
             backend_.processing_log.for_query(open_->query.id),
-            is_forwarded() ? body_["stop"].as_int().value_or(0) : cut_.stop_of(source)};
+            is_forwarded() ? body_["stop"].as_int().value_or(0) : cut_.stop_of(source),
+            session_.never_waits};
   }
 
-  // The shell shows only one such header.
-  http::Headers notice_of(std::span<const PersistentQuery* const> stores,
-                          const std::vector<std::string>& warnings = {}) {
+  std::string notice_of(std::span<const PersistentQuery* const> stores, const std::vector<std::string>& warnings = {}) {
     if (is_forwarded()) return {};
     remarks_.clear();
     const auto add = [&](std::string_view sentence) { remarks_ = join_sentences(remarks_, sentence); };
@@ -325,30 +373,30 @@ class QueryRequest {
       add("Windows older than their grace period have expired from this table. RETENTION in its WINDOW clause keeps "
           "them longer.");
     std::ranges::for_each(warnings, add);
-    http::Headers headers;
-    if (const std::string text = join_sentences(condition_, remarks_); !text.empty())
-      headers.push_back({"Highwater-Notice", text});
-    return headers;
+    return join_sentences(condition_, remarks_);
   }
 
   // Writes the result of a pull query on these stores and topics, unless it would be partial or wrong.
   SqlResult<StreamedQueryPtr> answer(Columns columns, std::span<const PersistentQuery* const> stores,
                                      const std::vector<SourcePtr>& topics, ResultWriter& writer,
                                      const std::function<SqlResult<void>()>& read_rows) {
-    if (!is_forwarded()) HW_TRY(prepare_pull(session_, stores, topics, [&] { return writer.tick(); }));
+    if (!is_forwarded() && !session_.never_waits)
+      HW_TRY(prepare_pull(session_, stores, topics, [&] { return writer.tick(); }));
     AnswerCheck check(session_, stores, topics, statement_.query);
     if (!is_forwarded()) {
-      const auto goes_on = [&] { return writer.tick(); };
+      // It is asked before each wait.
+      const auto goes_on = [&] { return !session_.never_waits && writer.tick(); };
       HW_ASSIGN(condition_, check.before_rows(goes_on));
-      HW_ASSIGN(cut_, choose_cut(session_, {stores, topics, is_lookup_, reads_standbys(), deadline_, goes_on}));
+      HW_ASSIGN(cut_, choose_cut(session_, {stores, topics, is_lookup_ || session_.never_waits, reads_standbys(),
+                                            deadline_, goes_on}));
     }
     if (cut_.shared) {
       HW_ASSIGN(condition_, check.read_at(*cut_.shared));
     }
-    http::Headers headers = notice_of(stores);
-    if (const std::optional<std::int64_t> age = check.age_ms())
+    http::Headers headers;
+    if (const std::optional<std::int64_t> age = check.age_ms(); age && !format_.encoder)
       headers.push_back({"Highwater-Age-Ms", std::to_string(*age)});
-    HW_TRY(writer.start(std::move(columns), ResultWriter::Delivery::buffered, std::move(headers)));
+    HW_TRY(writer.start(std::move(columns), ResultWriter::Delivery::buffered, notice_of(stores), std::move(headers)));
     if (session_.read_stage == ReadStage::declare) return nullptr;
     HW_TRY(read_rows());
     if (is_forwarded()) {
@@ -358,6 +406,7 @@ class QueryRequest {
     const SqlResult<std::string> late = check.after_rows();
     has_become_partial_ = !late;
     HW_TRY(late);
+    if (session_.never_waits && !late->empty()) return would_wait();
     if (condition_.empty() && !late->empty()) writer.add_late_notice(*late);
     return nullptr;
   }
@@ -365,6 +414,15 @@ class QueryRequest {
   SqlResult<void> pull() {
     HW_ASSIGN(const PullPlan plan,
               plan_pull_query(planned_query(), catalog(), scan_policy(), sort_ ? sort_->page : std::nullopt));
+    return only_plans_ ? keep({.scans = {plan}}) : run_scan(plan);
+  }
+
+  SqlResult<void> keep(PullTree tree) {
+    planned_ = PullPlans{std::move(tree), sort_ != nullptr ? own_sort_ : std::nullopt, *properties_};
+    return {};
+  }
+
+  SqlResult<void> run_scan(const PullPlan& plan) {
     HW_ASSIGN(const PersistentQuery* source, maintainer_of(*plan.table));
     if (only_describes()) return describe(result_columns(plan.columns));
     is_lookup_ = is_small_lookup(plan);
@@ -384,10 +442,15 @@ class QueryRequest {
     // Drivers need the catalog to connect.
     if (!session_.system || !std::ranges::all_of(with_system_.sources, is_system))
       HW_TRY(check_pull(SourceKind::table));
-    HW_ASSIGN(const PullTree tree, plan_pull_tree(query, catalog(), properties_, scan_policy()));
+    HW_ASSIGN(const PullTree tree, plan_pull_tree(query, catalog(), *properties_, scan_policy()));
+    return only_plans_ ? keep(tree) : run_tree(tree, tree.scans);
+  }
+
+  // `scans` replace those of the tree.
+  SqlResult<void> run_tree(const PullTree& tree, const std::vector<PullPlan>& scans) {
     std::vector<const PersistentQuery*> sources;
     std::vector<SourcePtr> topics;
-    for (const PullPlan& scan : tree.scans) {
+    for (const PullPlan& scan : scans) {
       if (scan.table->is_system) {
         sources.emplace_back();
         continue;
@@ -404,27 +467,30 @@ class QueryRequest {
     const auto asked = static_cast<std::size_t>(body_["scan"].as_int().value_or(-1));
     if (is_forwarded() && (asked >= sources.size() || sources[asked] == nullptr))
       return invalid("The forwarded query refers to an unknown table scan.");
-    const ScanReader read = [&](std::size_t scan, RowSink& sink) {
-      if (tree.scans[scan].table->is_system)
-        return session_.system->scan(tree.scans[scan], [&](RowView row) { return sink.add({row}); });
-      if (const auto& stream = tree.scans[scan].of_stream) return read_stream(*stream, sink);
-      return read_table(pull_query(tree.scans[scan], *sources[scan]), sink, scan);
+    const ScanReader read = [&](std::size_t scan, std::span<const JoinedValues> wanted, RowSink& sink) {
+      const PullPlan& plan = scans[scan];
+      if (plan.table->is_system) return session_.system->scan(plan, [&](RowView row) { return sink.add({row}); });
+      if (plan.of_stream) return read_stream(*plan.of_stream, sink);
+      for (const auto& [column, values] : wanted)
+        if (const std::optional<PullPlan> narrowed = narrowed_to(plan, column, values))
+          return read_table(pull_query(*narrowed, *sources[scan]), sink, scan);
+      return read_table(pull_query(plan, *sources[scan]), sink, scan);
     };
     return respond("PULL", {}, [&](ResultWriter& writer) -> SqlResult<StreamedQueryPtr> {
       return answer(tree.columns, sources, topics, writer, [&] {
-        return is_forwarded() ? read(asked, writer)
+        return is_forwarded() ? read(asked, {}, writer)
                               : run_pull_tree(tree, read, backend_.push_state, spill_opener(backend_.settings), writer);
       });
     });
   }
 
   SqlResult<void> read_stream(const Query& query, RowSink& sink) const {
-    if (!is_enabled(properties_, "ksql.query.pull.stream.enabled")) return check_pull(SourceKind::stream);
-    HW_ASSIGN(const PlanPtr plan, plan_push_query(query, catalog(), properties_));
+    if (!is_enabled(*properties_, "ksql.query.pull.stream.enabled")) return check_pull(SourceKind::stream);
+    HW_ASSIGN(const PlanPtr plan, plan_push_query(query, catalog(), *properties_));
     HW_TRY(session_.rights().to_read(*plan));
     const ExecutionContext execution{session_.registry, backend_.processing_log.for_query(open_->query.id)};
     return scan_stream(plan, cut_.ends,
-                       {execution, backend_.settings, properties_, backend_.push_state, sink, open_->status,
+                       {execution, backend_.settings, *properties_, backend_.push_state, sink, open_->status,
                         session_.clients, backend_.own_clients, backend_.commands, backend_.queries});
   }
 
@@ -440,28 +506,33 @@ class QueryRequest {
     if (is_forwarded() && body_.contains("scan") != scan.has_value())
       return unavailable("The SQL server to which the pull query was forwarded has a different plan for the query.");
     if (is_forwarded()) return pull_locally(query, sink);
-    Forwarding forwarding{backend_.peers, forwarded_body(query), session_.forwarded_headers()};
-    if (scan) forwarding.body.add("scan", static_cast<std::int64_t>(*scan));
-    if (query.stop != 0) forwarding.body.add("stop", query.stop);
-    if (const std::string& zone = statement_.query->session_zone; !zone.empty())
-      forwarding.body.add("sessionZone", zone);
-    if (session_.system) {
-      Json& settings = forwarding.body.add("sessionSettings", Json::object());
-      for (const auto& [name, value] : session_.system->snapshot().settings()) settings.add(name, value);
-    }
+    const Forwarding forwarding{backend_.peers, [&] { return forwarded_body(query, scan); },
+                                [&] { return session_.forwarded_headers(); }};
     return run_pull_query(query, backend_.queries, forwarding, backend_.settings.pull_timeout, sink);
   }
 
-  Json forwarded_body(const PullQuery& query) const {
+  Json forwarded_body(const PullQuery& query, std::optional<std::size_t> scan) const {
     Json properties = Json::object({{"ksql.variable.substitution.enable", false},
                                     {"ksql.query.pull.table.scan.enabled", true},
                                     {"ksql.query.pull.enable.standby.reads", query.reads_standbys}});
     if (query.max_lag) properties.add(std::string(max_lag_property), *query.max_lag);
-    return Json::object({{"sql", statement_.text},
-                         {"properties", properties},
-                         {"commandSequenceNumber", session_.state->sequence},
-                         {"application", application_id(backend_.settings, query.source)},
-                         {"schema", schema_text(query.plan.columns)}});
+    Json body = Json::object({{"sql", statement_.text},
+                              {"properties", properties},
+                              {"commandSequenceNumber", session_.state->sequence},
+                              {"application", application_id(backend_.settings, query.source)},
+                              {"schema", schema_text(query.plan.columns)}});
+    if (scan) body.add("scan", static_cast<std::int64_t>(*scan));
+    if (query.stop != 0) body.add("stop", query.stop);
+    if (const std::string& zone = statement_.query->session_zone; !zone.empty()) body.add("sessionZone", zone);
+    if (session_.system) {
+      Json& settings = body.add("sessionSettings", Json::object());
+      for (const auto& [name, value] : session_.system->snapshot().settings()) settings.add(name, value);
+    }
+    if (!parameters_.empty()) {
+      Json& list = body.add("parameters", Json::array());
+      for (const ExprPtr& parameter : parameters_) list.push(to_sql(*parameter));
+    }
+    return body;
   }
 
   SqlResult<void> pull_locally(const PullQuery& query, RowSink& sink) const {
@@ -481,10 +552,16 @@ class QueryRequest {
   const Statement& statement_;
   const Json& body_;
   ResultFormat format_;
-  Properties properties_;
+  Exprs parameters_;
+  // These two point to the next two, or into the plans of an earlier run.
+  const Properties* properties_ = nullptr;
+  const SortPlan* sort_ = nullptr;  // may be null
+  Properties own_properties_;
+  std::optional<SortPlan> own_sort_;
+  bool only_plans_ = false;
+  std::optional<PullPlans> planned_;
   Catalog with_system_;
-  Query query_;  // if it is a pull query: from merge_subqueries()
-  std::optional<SortPlan> sort_;
+  Query query_;                      // if it is a pull query: from merge_subqueries()
   bool is_outdated_ = false;         // run_once() has sent nothing, and must be repeated
   std::string condition_, remarks_;  // the two parts of the notice
   bool has_become_partial_ = false;
@@ -496,21 +573,71 @@ class QueryRequest {
   OpenQueryPtr open_ = std::make_shared<OpenQuery>();  // null once a task has it
 };
 
-SqlResult<void> run_request(Session& session, const Statement& statement, const Json& body,
-                            const ResultFormat& format) {
+SqlResult<void> run_request(Session& session, const Statement& statement, const Json& body, const ResultFormat& format,
+                            const Exprs& parameters = {}) {
   const std::int64_t sequence = session.state->sequence;
   if (statement.kind == StatementKind::select && statement.query->emit == Emit::none)
     await_present_columns(session, *statement.query);
   if (!statement.expands_views || session.state->sequence == sequence)
-    return QueryRequest(session, statement, body, format).run();
+    return QueryRequest(session, statement, body, format, parameters).run();
   // A plain view may read its table's columns by other names now.
   HW_ASSIGN(Statement present,
             parse_statement({statement.text, statement.start}, nullptr, session.engine().catalog().view_lookup()));
   set_session_zone(present, statement.query->session_zone);
-  return QueryRequest(session, present, body, format).run();
+  return QueryRequest(session, present, body, format, parameters).run();
+}
+
+// Of a forwarded query.
+SqlResult<Exprs> parameters_of(const Session& session, const Json& body) {
+  constexpr std::size_t bytes_per_character = 128;  // of a syntax tree, at worst
+  Exprs parameters;
+  for (const Json& item : body["parameters"].items()) {
+    const std::string& text = item.text();
+    const bool is_string = text.starts_with('\'') && text.find('\'', 1) == text.size() - 1;
+    if (const auto fits = session.memory->grow(sizeof(Expr) + text.size() * (is_string ? 2 : bytes_per_character));
+        !fits)
+      return rejected(fits.error());
+    HW_ASSIGN(parameters.emplace_back(), parse_expression(text));
+  }
+  const auto is_no_constant = [](const Expr& it) { return it.kind == ExprKind::column || it.query != nullptr; };
+  if (!find_all(parameters, is_no_constant).empty()) return invalid("A parameter must be a constant.");
+  return parameters;
+}
+
+bool is_same_scan(const PullPlan& left, const PullPlan& right) {
+  return left.table == right.table && !left.of_stream && schema_text(left.columns) == schema_text(right.columns) &&
+         (left.condition && right.condition ? to_sql(*left.condition) == to_sql(*right.condition)
+                                            : left.condition == right.condition);
 }
 
 }  // namespace
+
+bool PullPlans::may_be_short() const {
+  if (tree.rows) return false;
+  const PullPlan& scan = tree.scans[0];
+  return !scan.calls_functions && (scan.keys || scan.ranges || scan.indexed);
+}
+
+// The planner may treat a literal otherwise than an expression of its type.
+std::optional<PullPlans> plan_for_reuse(Session& session, const Statement& open, const Exprs& parameters,
+                                        const Statement& written) {
+  const Json body;
+  std::optional<PullPlans> plans = QueryRequest(session, open, body, {}, parameters).plan();
+  const std::optional<PullPlans> own = plans ? QueryRequest(session, written, body, {}).plan() : std::nullopt;
+  if (own && schema_text(own->tree.columns) == schema_text(plans->tree.columns) &&
+      std::ranges::equal(plans->tree.scans, own->tree.scans, is_same_scan))
+    return plans;
+  return std::nullopt;
+}
+
+SqlResult<void> run_planned(Session& session, const Statement& open, const PullPlans& plans, Exprs parameters,
+                            const ResultFormat& format) {
+  const LogStatePtr planned_for = session.state;
+  await_present_columns(session, *open.query);
+  if (session.state != planned_for) return unavailable("The catalog has changed.");
+  const Json body;
+  return QueryRequest(session, open, body, format, std::move(parameters)).run(plans);
+}
 
 void run_query(Backend& backend, const http::ExchangePtr& exchange) {
   const http::Request& request = exchange->request();
@@ -541,7 +668,11 @@ void run_query(Backend& backend, const http::ExchangePtr& exchange) {
     for (const auto& [name, value] : (*body)["sessionSettings"].members()) settings[name] = value.text();
     result = open_system_catalog(*session, *statement, settings);
   }
-  if (result) result = run_request(*session, *statement, *body, *format);
+  if (result) {
+    const SqlResult<Exprs> parameters = parameters_of(*session, *body);
+    result = parameters ? run_request(*session, *statement, *body, *format, *parameters)
+                        : std::unexpected(parameters.error());
+  }
   if (result) return;
   if (statement) audit(*session, *statement, &result.error());
   exchange->respond(statement_error(result.error(), texts->front().text));

@@ -60,6 +60,8 @@ std::string skip_notice_of(const OpenQuery& open) {
 
 }  // namespace
 
+std::unexpected<Error> would_wait() { return unavailable("The query cannot be answered at once."); }
+
 std::string join_sentences(std::string_view first, std::string_view second) {
   return fmt::format("{}{}{}", first, first.empty() || second.empty() ? "" : " ", second);
 }
@@ -87,7 +89,8 @@ SqlResult<std::string> ResultWriter::open_protobuf() {
   return (*schema)->canonical();
 }
 
-SqlResult<void> ResultWriter::start(Columns columns, Delivery delivery, http::Headers headers) {
+SqlResult<void> ResultWriter::start(Columns columns, Delivery delivery, std::string notice, http::Headers headers) {
+  notice_ = std::move(notice);
   columns_ = std::move(columns);
   is_streamed_ = delivery == Delivery::streamed;
   headers_ = std::move(headers);
@@ -95,7 +98,7 @@ SqlResult<void> ResultWriter::start(Columns columns, Delivery delivery, http::He
   // Some clients parse each DATA frame of HTTP/2 as one row.
   if (is_streamed_ && format_.items == Items::plain && !format_.is_array)
     headers_.push_back({"Highwater-Framing", "line"});
-  if (format_.encoder) HW_TRY(format_.encoder->begin(buffer_, columns_, headers_));
+  if (format_.encoder) HW_TRY(format_.encoder->begin(buffer_, columns_, std::exchange(notice_, {})));
   if (format_.is_array) buffer_ = "[";
   if (format_.items == Items::plain) {
     plain_header(open_.query.id, columns_).dump_to(buffer_);
@@ -181,12 +184,14 @@ bool ResultWriter::add_line(std::string_view line) {
 
 void ResultWriter::add_late_notice(const std::string& text) {
   if (format_.encoder) return pg::append_report(buffer_, pg::Severity::warning, {pg::sqlstate::warning, text});
-  for (auto& [name, value] : headers_) {
-    if (name != "Highwater-Notice") continue;
-    value.insert(0, text + " ");
-    return;
-  }
-  headers_.push_back({"Highwater-Notice", text});
+  notice_ = join_sentences(text, notice_);
+}
+
+// The shell shows only one notice.
+http::Headers ResultWriter::take_headers() {
+  std::ranges::replace_if(notice_, [](char letter) { return letter < ' ' || letter > '~'; }, '?');
+  if (!notice_.empty()) headers_.push_back({"Highwater-Notice", std::move(notice_)});
+  return std::move(headers_);
 }
 
 bool ResultWriter::takes_notices() const {
@@ -241,6 +246,7 @@ void ResultWriter::check_answer() {
 }
 
 bool ResultWriter::tick() {
+  if (deadline_ && io::has_passed(*deadline_)) error_ = would_wait().error();
   if (answer_ && continues() && io::has_passed(next_check_)) check_answer();
   if (buffer_.empty() && io::has_passed(keep_alive_)) {
     if (format_.items == Items::internal) append_forwarded_row(buffer_, {});
@@ -257,8 +263,12 @@ kafka::Milliseconds ResultWriter::until_next_tick() const {
 }
 
 bool ResultWriter::flush() {
+  if (deadline_) {
+    error_ = would_wait().error();
+    return false;
+  }
   http::Exchange& exchange = *open_.exchange;
-  if (!std::exchange(has_begun_, true)) exchange.begin({200, std::string(format_.content_type), "", headers_});
+  if (!std::exchange(has_begun_, true)) exchange.begin({200, std::string(format_.content_type), "", take_headers()});
   const bool is_written = exchange.write(buffer_);
   buffer_.clear();
   keep_alive_ = io::deadline_after(kafka::Milliseconds(1000));
@@ -274,7 +284,7 @@ void ResultWriter::finish(const SqlResult<void>& result) {
   // Without a final message, the client could not tell a closed result from a complete one.
   if (!error_ && open_.is_closed && (!is_streamed_ || format_.encoder))
     error_ = invalid("The query was closed.").error();
-  append_skip_notice();
+  if (!deadline_) append_skip_notice();
   if (format_.encoder) format_.encoder->end(buffer_, std::exchange(error_, std::nullopt));
   if (error_ && !has_begun_) return exchange.respond(statement_error(*error_, open_.query.statement));
   if (error_ && format_.items == Items::text) exchange.write(buffer_ + "Error: " + error_->message() + '\n');
@@ -289,7 +299,8 @@ void ResultWriter::finish(const SqlResult<void>& result) {
     if (!format_.is_array) buffer_ += '\n';
   }
   if (format_.is_array) buffer_ += "]\n";
-  if (!has_begun_) return exchange.respond({200, std::string(format_.content_type), std::move(buffer_), headers_});
+  if (!has_begun_)
+    return exchange.respond({200, std::string(format_.content_type), std::move(buffer_), take_headers()});
   exchange.write(buffer_);
   exchange.finish();
 }

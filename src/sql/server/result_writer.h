@@ -25,7 +25,7 @@ class ResultEncoder {
   virtual ~ResultEncoder() = default;
   // If so, the query is planned but not run, and only begin() is called.
   virtual bool only_describes() const = 0;
-  virtual SqlResult<void> begin(std::string& out, const Columns& columns, const http::Headers& headers) = 0;
+  virtual SqlResult<void> begin(std::string& out, const Columns& columns, const std::string& warning) = 0;
   virtual SqlResult<void> add(std::string& out, std::span<const Value> row) = 0;
   virtual void end(std::string& out, const std::optional<Error>& error) = 0;
 };
@@ -56,6 +56,8 @@ struct AnswerNotice {
   std::function<SqlResult<std::string>()> read_condition;  // an error ends the query
 };
 
+// See Session::never_waits. No client gets it.
+std::unexpected<Error> would_wait();
 // Either may be empty.
 std::string join_sentences(std::string_view first, std::string_view second);
 
@@ -67,7 +69,7 @@ class ResultWriter final : public RowSink {
 
   // A streamed result begins at once and ends with a final message.
   enum class Delivery : std::uint8_t { buffered, streamed };
-  SqlResult<void> start(Columns columns, Delivery delivery, http::Headers headers = {});
+  SqlResult<void> start(Columns columns, Delivery delivery, std::string notice = {}, http::Headers headers = {});
   bool add(const PushedRow& row) override;
   // For text. A note does not count as a row.
   bool add_line(std::string_view line);
@@ -82,6 +84,9 @@ class ResultWriter final : public RowSink {
   bool tick() override;
   // Of a streamed result without rows.
   kafka::Milliseconds until_next_tick() const;
+  // From now on, the result fails instead of beginning before finish(), and at the deadline.
+  void hurry(Instant deadline) { deadline_ = deadline; }
+  bool has_failed() const { return error_.has_value(); }
   bool has_begun() const { return has_begun_; }
   void finish(const SqlResult<void>& result);
 
@@ -97,6 +102,7 @@ class ResultWriter final : public RowSink {
   void begin_item();
   void end_item();
   bool flush();
+  http::Headers take_headers();
 
   OpenQuery& open_;
   ResultFormat format_;
@@ -104,6 +110,8 @@ class ResultWriter final : public RowSink {
   std::int64_t rows_;  // negative while they are skipped
   Columns columns_;
   http::Headers headers_;
+  std::string notice_;
+  std::optional<Instant> deadline_;
   serde::EncoderPtr protobuf_;
   std::string buffer_;
   std::optional<Error> error_;

@@ -18,6 +18,13 @@ std::unexpected<Error> hidden_from(const services::User& user, std::string_view 
   return std::unexpected(Error{ErrorKind::denied, fmt::format("{} needs DESCRIBE on {}.", user.principal(), topics)});
 }
 
+// An index belongs to its view. Empty for an unknown index.
+std::string changed_relation(const Statement& statement, const Catalog& catalog) {
+  if (statement.kind != StatementKind::drop_index) return statement.name;
+  const auto found = catalog.indexes.find(statement.name);
+  return found == catalog.indexes.end() ? "" : found->second->view;
+}
+
 }  // namespace
 
 SqlResult<bool> is_granted(const SqlResult<void>& checked) {
@@ -116,6 +123,13 @@ SqlResult<void> Rights::check_names(const Statement& statement) const {
   if (statement.inner) return check_names(*statement.inner);
   const StatementKind kind = statement.kind;
   if (kind == StatementKind::explain || (controls_queries(kind) && !statement.all)) return check_query_id(statement);
+  if (kind == StatementKind::create_index) return require_relation(statement.name, statement.position);
+  if (kind == StatementKind::drop_index) {
+    const std::string view = changed_relation(statement, engine_.catalog());
+    if (view.empty()) return {};
+    HW_ASSIGN(const bool is_visible, is_granted(require_relation(view, statement.position)));
+    return is_visible ? SqlResult<void>() : hidden_from(user_, "the topic behind " + quote_identifier(statement.name));
+  }
   if (names_source(kind) || changes_view(kind)) {
     const bool creates = kind == StatementKind::create_source || kind == StatementKind::create_as_select ||
                          kind == StatementKind::create_view;
@@ -196,8 +210,8 @@ SqlResult<void> Rights::to_change(const Statement& statement) const {
   }
   if (kind == StatementKind::drop_view) return check_no_hidden_users(statement.name);
   const bool drops = kind == StatementKind::drop_source;
-  const bool alters = kind == StatementKind::alter_source || kind == StatementKind::rename_view;
-  const SourcePtr source = engine_.catalog().find_source(statement.name);
+  const bool alters = kind == StatementKind::alter_source || kind == StatementKind::rename_view || changes_index(kind);
+  const SourcePtr source = engine_.catalog().find_source(changed_relation(statement, engine_.catalog()));
   if (!source || (!drops && !alters && !statement.or_replace)) return {};
   const std::string owner = engine_.source_owner(source->name);
   HW_ASSIGN(const bool is_owner, is_or_is_in(user_, owner));

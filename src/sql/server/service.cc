@@ -18,6 +18,7 @@
 #include "sql/server/statements.h"
 #include "sql/server/topic_uses.h"
 #include "sql/server/upstream.h"
+#include "streams/state/page_cache.h"
 
 namespace highwater::sql {
 namespace {
@@ -85,6 +86,7 @@ class SqlService final : public services::Service {
 
   void evict_idle() override {
     backend_.clients.clear();
+    backend_.queries.pages()->clear();
     backend_.commands.forget_old_outcomes();
   }
 
@@ -143,7 +145,7 @@ class SqlService final : public services::Service {
     for (const char* path : {"/query", "/query-stream"}) router.add_async("POST", path, query, on_thread(statement));
     router.add_async("POST", forwarded_pull_path, query,
                      on_thread(statement + " application schema partitions otherPartitions scan "
-                                           "stop sessionZone sessionSettings"));
+                                           "stop sessionZone sessionSettings parameters"));
     router.add_async("POST", "/inserts-stream", [this](const ExchangePtr& it) { run_inserts(backend_, it); },
                      {.run = http::Run::thread,
                       .body = http::Body::streamed,

@@ -89,6 +89,9 @@ struct Session {
   std::optional<OwnChanges::Epoch> transaction = {};  // if set, INSERT and DELETE wait for commit_changes()
   ReadStage read_stage = ReadStage::whole;
   bool reports_offsets = false;  // the request has writtenOffsets
+  // A pull query on the event loop. It has no `clients`, no own changes and no held cut. It fails before it would wait,
+  // and has then sent nothing.
+  bool never_waits = false;
 
   // Reads the properties, the variables, commandSequenceNumber and writtenOffsets of a request's body.
   static SqlResult<Session> open(Backend& backend, const http::ExchangePtr& exchange, const Json& body);

@@ -34,7 +34,8 @@ SqlResult<void> add_sources(const Session& session, bool needs_rights, pg::Snaps
     snapshot.add({.source = sources[i],
                   .may_read = readable.contains(name),
                   .may_write = needs_rights && (*writes)[i],
-                  .inputs = sources[i]->is_view ? engine.inputs_of(name) : std::set<std::string>()},
+                  .inputs = sources[i]->is_view ? engine.inputs_of(name) : std::set<std::string>(),
+                  .defined_indexes = engine.catalog().indexes_of(name)},
                  engine.source_owner(name));
   }
   HW_ASSIGN(const auto views, session.rights().visible_views());

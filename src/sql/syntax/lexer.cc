@@ -1,7 +1,12 @@
 #include "sql/syntax/lexer.h"
 
 #include <algorithm>
+#include <charconv>
+#include <optional>
 
+#include "common/foundation/base/text.h"
+#include "common/foundation/base/utf8.h"
+#include "common/foundation/base/whole_number.h"
 #include "sql/syntax/parser.h"
 
 namespace highwater::sql {
@@ -36,8 +41,52 @@ constexpr std::string_view all_keywords[] = {
 
 bool is_digit(char c) { return c >= '0' && c <= '9'; }
 char to_upper(char c) { return c >= 'a' && c <= 'z' ? static_cast<char>(c - 'a' + 'A') : c; }
-bool is_letter(char c) { return (to_upper(c) >= 'A' && to_upper(c) <= 'Z') || c == '_' || c == '@'; }
 bool continues_utf8(char c) { return (static_cast<unsigned char>(c) & 0xC0U) == 0x80U; }
+
+// Takes what follows a backslash in E'...'. Returns false if that is malformed, or a zero byte.
+bool take_escape(std::string_view& rest, std::string& content) {
+  if (rest.empty()) return false;
+  std::uint32_t code = 0;
+  const auto take_digits = [&](std::size_t most, int base) {
+    const std::string_view digits = rest.substr(0, most);
+    const auto count =
+        static_cast<std::size_t>(std::from_chars(digits.begin(), digits.end(), code, base).ptr - digits.begin());
+    rest.remove_prefix(count);
+    return count;
+  };
+  if (take_digits(3, 8) == 0) {
+    const char letter = rest.front();
+    rest.remove_prefix(1);
+    if (letter == 'u' || letter == 'U') {
+      const std::size_t count = letter == 'u' ? 4 : 8;
+      if (take_digits(count, 16) != count || code > 0x10FFFF || (code >= 0xD800 && code < 0xE000)) return false;
+      append_utf8(content, code);
+      return code != 0;
+    }
+    const std::size_t control = std::string_view("bfnrt").find(letter);
+    if (letter != 'x' || take_digits(2, 16) == 0)
+      code = static_cast<unsigned char>(control == std::string_view::npos ? letter : "\b\f\n\r\t"[control]);
+  }
+  content += static_cast<char>(code);
+  return content.back() != '\0';
+}
+
+// Takes E'...', and returns its content. Returns nothing if it is malformed.
+std::optional<std::string> take_escaped_string(std::string_view& rest) {
+  std::string content;
+  for (rest.remove_prefix(2); !rest.empty();) {
+    const char c = rest.front();
+    const bool is_doubled = rest.starts_with("''");
+    rest.remove_prefix(is_doubled ? 2 : 1);
+    if (c == '\'' && !is_doubled) return is_utf8(content) ? std::optional(content) : std::nullopt;
+    if (c != '\\') {
+      content += c;
+    } else if (!take_escape(rest, content)) {
+      break;
+    }
+  }
+  return std::nullopt;
+}
 
 }  // namespace
 
@@ -54,12 +103,30 @@ std::string upper_case(std::string_view text) {
 bool Token::is(std::string_view expected) const {
   if (text.size() != expected.size()) return false;
   for (std::size_t i = 0; i < text.size(); ++i) {
-    if (to_upper(text[i]) != expected[i]) return false;
+    if (to_upper(text[i]) != to_upper(expected[i])) return false;
   }
   return true;
 }
 
+bool Token::is_any(std::initializer_list<std::string_view> expected) const {
+  return std::ranges::any_of(expected, [this](std::string_view one) { return is(one); });
+}
+
+std::string Token::value() const {
+  return kind == TokenKind::string || kind == TokenKind::quoted_identifier ? unquoted() : lower_case(text);
+}
+
+std::size_t Token::parameter_index() const {
+  return kind == TokenKind::parameter ? whole_number<std::size_t>(text.substr(1)).value_or(1) - 1 : 0;
+}
+
 std::string Token::unquoted() const {
+  if (kind == TokenKind::string && text.starts_with('$')) {
+    const std::size_t tag = text.find('$', 1) + 1;
+    return std::string(text.substr(tag, text.size() - (2 * tag)));
+  }
+  if (std::string_view rest = text; kind == TokenKind::string && !text.starts_with('\''))
+    return take_escaped_string(rest).value_or("");
   std::string result;
   for (std::size_t i = 1; i + 1 < text.size(); ++i) {
     result += text[i];
@@ -93,16 +160,33 @@ void Lexer::skip_blanks_and_comments() {
     } else if (rest_.starts_with("--")) {
       size = rest_.find_first_of("\r\n");
     } else if (rest_.starts_with("/*")) {
-      const std::size_t close = rest_.find("*/", 2);
-      if (close != std::string_view::npos) size = close + 2;
+      size = end_of_comment();
     }
     if (size == 0) return;
     take(TokenKind::symbol, size);
   }
 }
 
+// 0 if it is never closed.
+std::size_t Lexer::end_of_comment() const {
+  for (std::size_t offset = 2, depth = 1; offset < rest_.size(); ++offset) {
+    if (is_postgres_ && at(offset) == '/' && at(offset + 1) == '*') {
+      ++depth;
+      ++offset;
+    } else if (at(offset) == '*' && at(offset + 1) == '/') {
+      if (--depth == 0) return offset + 2;
+      ++offset;
+    }
+  }
+  return 0;
+}
+
+bool Lexer::is_letter(char c) const {
+  return (to_upper(c) >= 'A' && to_upper(c) <= 'Z') || c == '_' || (is_postgres_ ? (c & 0x80) != 0 : c == '@');
+}
+
 std::size_t Lexer::end_of_word(std::size_t offset) const {
-  while (is_letter(at(offset)) || is_digit(at(offset))) ++offset;
+  while (is_letter(at(offset)) || is_digit(at(offset)) || (is_postgres_ && at(offset) == '$')) ++offset;
   return offset;
 }
 
@@ -124,7 +208,8 @@ Token Lexer::number() {
     size = exponent;
     skip_digits();
   }
-  if (kind == TokenKind::integer && is_letter(at(size))) return take(TokenKind::word, end_of_word(size));
+  if (kind == TokenKind::integer && !is_postgres_ && is_letter(at(size)))
+    return take(TokenKind::word, end_of_word(size));
   return take(kind, size);
 }
 
@@ -136,12 +221,30 @@ Token Lexer::quoted() {
   return take(quote == '\'' ? TokenKind::string : TokenKind::quoted_identifier, close + 1);
 }
 
+Token Lexer::after_dollar() {
+  std::size_t size = 1;
+  while (is_letter(at(size)) || is_digit(at(size))) ++size;
+  if (is_digit(at(1))) {
+    if (whole_number<std::uint16_t>(rest_.substr(1, size - 1)) > 0) return take(TokenKind::parameter, size);
+  } else if (at(size) == '$') {
+    const std::string_view tag = rest_.substr(0, size + 1);
+    if (const std::size_t close = rest_.find(tag, tag.size()); close != std::string_view::npos)
+      return take(TokenKind::string, close + tag.size());
+  }
+  return take(TokenKind::unterminated, rest_.size());
+}
+
 Token Lexer::next() {
   skip_blanks_and_comments();
   if (rest_.empty()) return take(TokenKind::end, 0);
   const char first = at(0);
+  if (is_postgres_ && first == '$') return after_dollar();
+  if (std::string_view after = rest_; is_postgres_ && to_upper(first) == 'E' && at(1) == '\'')
+    return take_escaped_string(after) ? take(TokenKind::string, rest_.size() - after.size())
+                                      : take(TokenKind::unterminated, rest_.size());
   // A name may start with @.
-  if (rest_.starts_with("@>") || (rest_.starts_with("<@") && end_of_word(2) == 2)) return take(TokenKind::symbol, 2);
+  if (rest_.starts_with("@>") || (rest_.starts_with("<@") && !is_letter(at(2)) && !is_digit(at(2))))
+    return take(TokenKind::symbol, 2);
   if (is_letter(first)) return take(TokenKind::word, end_of_word(0));
   if (is_digit(first) || (first == '.' && is_digit(at(1)))) return number();
   if (first == '\'' || first == '"' || first == '`') return quoted();
@@ -149,7 +252,7 @@ Token Lexer::next() {
   if (rest_.starts_with("${") && at(end_of_word(2)) == '}') return take(TokenKind::variable, end_of_word(2) + 1);
   for (const std::string_view symbol : {"<>", "!=", "<=", ">=", "||", "->>", "->", "=>", ":=", "::", "!~*", "!~", "~*",
                                         "#>>", "#>", "#-", "?|", "?&", "&&"}) {
-    if (rest_.starts_with(symbol)) return take(TokenKind::symbol, symbol.size());
+    if (first == symbol[0] && rest_.starts_with(symbol)) return take(TokenKind::symbol, symbol.size());
   }
   std::size_t size = 1;
   while (continues_utf8(at(size))) ++size;

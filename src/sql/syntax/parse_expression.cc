@@ -16,8 +16,6 @@ bool takes_interval_unit(std::string_view function) {
   return function == "DATE" || function == "TIME" || function == "TIMESTAMP";
 }
 
-bool is_number(const Token& token) { return token.kind >= TokenKind::integer && token.kind <= TokenKind::floating; }
-
 // Whether PostgreSQL would take `key::type` for the key of an arrow, and not refuse it.
 bool is_key_cast(const Expr& key, std::string_view type) {
   constexpr std::string_view integers[] = {"INT", "INTEGER", "INT4", "SMALLINT", "INT2"};
@@ -291,7 +289,7 @@ class ExpressionParser {
   ExprPtr unary() {
     if (!in_.peek().is("-") && !in_.peek().is("+")) return postfix();
     const Token& op = in_.take();
-    if (op.is("-") && is_number(in_.peek())) return casts(number("-", op.position));
+    if (op.is("-") && in_.peek().is_number()) return casts(number("-", op.position));
     return node(ExprKind::sign, op.position, op.text, {nested(&ExpressionParser::unary)});
   }
 
@@ -349,7 +347,7 @@ class ExpressionParser {
 
   ExprPtr json_key() {
     const Position at = in_.position();
-    return in_.peek().is("-") && is_number(in_.peek(1)) && in_.accept("-") ? number("-", at) : primary();
+    return in_.peek().is("-") && in_.peek(1).is_number() && in_.accept("-") ? number("-", at) : primary();
   }
 
   // With the casts that follow. As in PostgreSQL, one that the key can take applies to the key; any other applies to
@@ -430,7 +428,7 @@ class ExpressionParser {
 
   ExprPtr primary() {
     const Position at = in_.position();
-    if (is_number(in_.peek())) return number("", at);
+    if (in_.peek().is_number()) return number("", at);
     if (in_.peek().kind == TokenKind::string) return node(ExprKind::string_literal, at, in_.string());
     if (in_.accept("NULL")) return node(ExprKind::null_literal, at, {});
     if (in_.accept("TRUE")) return node(ExprKind::boolean_literal, at, "true");

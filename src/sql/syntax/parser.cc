@@ -6,6 +6,7 @@
 
 #include "sql/syntax/database_clause.h"
 #include "sql/syntax/grammar.h"
+#include "sql/syntax/index_clause.h"
 
 namespace highwater::sql {
 namespace {
@@ -184,6 +185,7 @@ class StatementParser {
       new_name();
       return Kind::create_schema;
     }
+    if (in_.peek().is("UNIQUE") || in_.peek().is("INDEX")) return index();
     out_.or_replace = in_.accept("OR", "REPLACE");
     if (in_.accept("VIEW")) {
       source_name();
@@ -232,6 +234,30 @@ class StatementParser {
     out_.text = "CREATE SOURCE " + std::string(out_.conditional ? "IF NOT EXISTS " : "") + quote_identifier(out_.name) +
                 " FROM " + std::string(to_sql(out_.database->system)) + " '...';";
     return Kind::create_database;
+  }
+
+  // No index keeps a view from changing, so all are built concurrently.
+  Kind index() {
+    IndexClause clause{.is_unique = in_.accept("UNIQUE")};
+    in_.expect("INDEX");
+    in_.accept("CONCURRENTLY");
+    if_not_exists();
+    if (out_.conditional || !in_.peek().is("ON")) clause.name = in_.identifier();
+    in_.expect("ON");
+    if (in_.peek(1).is_name() && !in_.peek(1).is("USING")) in_.accept("ONLY");
+    source_name();
+    out_.columns = read_index_columns(in_, clause);
+    out_.index = std::make_shared<IndexClause>(std::move(clause));
+    return Kind::create_index;
+  }
+
+  // Nothing depends on an index.
+  Kind drop_index() {
+    if (!at_last_word()) in_.accept("CONCURRENTLY");
+    out_.conditional = in_.accept("IF", "EXISTS");
+    source_name();
+    if (!in_.accept("RESTRICT")) in_.accept("CASCADE");
+    return Kind::drop_index;
   }
 
   bool materialized_view() {
@@ -292,6 +318,7 @@ class StatementParser {
   }
 
   Kind drop() {
+    if (in_.peek().is("INDEX") && in_.accept("INDEX")) return drop_index();
     Kind kind = Kind::drop_source;
     if (in_.accept("TYPE")) {
       kind = Kind::drop_type;
@@ -483,11 +510,11 @@ SqlResult<std::string> as_plain_view(TokenCursor& in, std::string_view text) {
 SqlResult<Statement> parse_statement(const StatementText& source, const Variables* variables, const ViewLookup& views) {
   HW_ASSIGN(const std::string text,
             variables != nullptr ? substitute_variables(source, *variables) : std::string(source.text));
-  if (TokenCursor ahead(text, source.start); accept_recursive_view(ahead)) {
-    HW_ASSIGN(const std::string plain, as_plain_view(ahead, text));
+  TokenCursor in(text, source.start);
+  if (accept_recursive_view(in)) {
+    HW_ASSIGN(const std::string plain, as_plain_view(in, text));
     return parse_statement({.text = plain, .start = source.start}, nullptr, views);
   }
-  TokenCursor in(text, source.start);
   Statement statement{.text = text, .start = source.start};
   StatementParser(in, statement, views).parse();
   in.accept(";");

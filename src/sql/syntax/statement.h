@@ -119,6 +119,13 @@ inline bool is_over(const Expr& expr) { return expr.kind == ExprKind::row_number
 inline constexpr char grouping_sets_call[] = "GROUPING SETS";
 inline constexpr char grouping_list_call[] = "GROUPING LIST";
 
+// A parameter of a prepared query is a call of this with its index among the query's and a NULL of its type. The scans
+// of a pull query replace it before each run. It has no value of its own.
+inline constexpr char parameter_function[] = "QUERY PARAMETER";
+inline bool is_parameter(const Expr& expr) {
+  return expr.kind == ExprKind::call && expr.text == parameter_function && expr.args.size() == 2;
+}
+
 // A SELECT statement with Emit::none is a pull query.
 struct Query {
   std::vector<Relation> with;
@@ -197,6 +204,8 @@ enum class StatementKind : std::uint8_t {
   drop_schema,         // name, conditional, cascades
   create_database,     // CREATE SOURCE ... FROM: name, database, properties, conditional; `text` has no secret
   drop_database,       // DROP SOURCE: name, conditional, cascades
+  create_index,        // name: the view; columns (names only), index, conditional
+  drop_index,          // name, conditional
   terminate,           // name or all
   pause,               // name or all
   resume,              // name or all
@@ -245,6 +254,7 @@ struct NameUse {
 };
 
 struct DatabaseClause;
+struct IndexClause;
 
 struct Statement {
   StatementKind kind = StatementKind::select;
@@ -281,6 +291,7 @@ struct Statement {
   std::vector<NameUse> inputs = {};  // as written, whereas `query` has the queries of plain views in their places
   bool expands_views = false;
   std::shared_ptr<const DatabaseClause> database = {};
+  std::shared_ptr<const IndexClause> index = {};
 };
 
 // SQL text that parses to the same tree.

@@ -50,15 +50,15 @@ constexpr Construct constructs[] = {
     {"^ COMMENT|IMPORT|REASSIGN|SECURITY ON|FOREIGN|OWNED|LABEL", bare_text},
     {"@ WITH (|CHECK|LOCAL|CASCADED", "Options of a plain view are not supported.", "CREATE VIEW"},
     {"AUTHORIZATION", "AUTHORIZATION is not supported. A schema belongs to its creator.", "CREATE SCHEMA"},
-    {"^ ALTER SCHEMA", bare_text},
+    {"^ ALTER SCHEMA|INDEX", bare_text},
     {"^ CREATE TEMP|TEMPORARY|UNLOGGED|GLOBAL|LOCAL", bare_text},
     {"^ CREATE OR REPLACE "
      "TEMP|TEMPORARY|AGGREGATE|CONSTRAINT|LANGUAGE|PROCEDURE|RULE|TRANSFORM|TRIGGER|TRUSTED",
      bare_text},
-    {"^ CREATE|ALTER|DROP ACCESS|CONSTRAINT|DEFAULT|EVENT|FOREIGN|LARGE|PROCEDURAL|TEXT|TRUSTED|UNIQUE "
-     "METHOD|TRIGGER|CONVERSION|PRIVILEGES|TABLE|DATA|OBJECT|LANGUAGE|PROCEDURAL|SEARCH|INDEX",
+    {"^ CREATE|ALTER|DROP ACCESS|CONSTRAINT|DEFAULT|EVENT|FOREIGN|LARGE|PROCEDURAL|TEXT|TRUSTED "
+     "METHOD|TRIGGER|CONVERSION|PRIVILEGES|TABLE|DATA|OBJECT|LANGUAGE|PROCEDURAL|SEARCH",
      bare_text},
-    {"^ CREATE|ALTER|DROP AGGREGATE|CAST|COLLATION|CONVERSION|DATABASE|DOMAIN|EXTENSION|GROUP|INDEX|LANGUAGE|OPERATOR|"
+    {"^ CREATE|ALTER|DROP AGGREGATE|CAST|COLLATION|CONVERSION|DATABASE|DOMAIN|EXTENSION|GROUP|LANGUAGE|OPERATOR|"
      "OWNED|POLICY|PROCEDURE|PUBLICATION|ROLE|ROUTINE|RULE|SEQUENCE|SERVER|STATISTICS|SUBSCRIPTION|TABLESPACE|"
      "TRANSFORM|TRIGGER|USER",
      bare_text},
@@ -202,6 +202,8 @@ std::string_view take_until(std::string_view& text, char separator) {
   return first;
 }
 
+bool is_class(std::string_view element) { return element[0] >= 'a' && element[0] <= 'z'; }
+
 bool is_in_class(const Token& token, std::string_view name) {
   if (name == "name")
     return token.kind == TokenKind::quoted_identifier ||
@@ -231,10 +233,11 @@ std::optional<Match> match_at(std::string_view pattern, std::span<const Token> t
     const Token& token = tokens[match.end++];
     std::string_view found;
     while (!alternatives.empty() && found.empty())
-      if (const std::string_view one = take_until(alternatives, '|'); token.is(one) || is_in_class(token, one))
+      if (const std::string_view one = take_until(alternatives, '|');
+          is_class(one) ? is_in_class(token, one) : token.is(one))
         found = one;
     if (found.empty()) return std::nullopt;
-    if (token.kind == TokenKind::word && token.is(found))
+    if (token.kind == TokenKind::word && !is_class(found))
       match.keywords.append(match.keywords.empty() ? "" : " ") += found;
   }
   return match;

@@ -10,30 +10,10 @@
 #include <vector>
 
 #include "streams/operators/serializer.h"
+#include "streams/state/page_cache.h"
 #include "streams/state/store.h"
 
 namespace highwater::streams {
-
-// Copies of a store's entries in one buffer, so that its owner goes on while a slow reader visits them.
-class EntryPage {
- public:
-  // Replaces the entries with the cursor's next ones.
-  void read(Store& store, Cursor& cursor);
-  std::size_t size() const { return entries_.size(); }
-  EntryView operator[](std::size_t index) const;
-
- private:
-  struct Entry {
-    Slot slot;
-    std::int64_t timestamp = 0;
-    std::size_t offset = 0;  // of the key, which the value follows
-    std::size_t key_size = 0;
-    std::size_t value_size = 0;
-  };
-
-  std::vector<Entry> entries_;
-  std::string bytes_;  // may be longer than the entries
-};
 
 // An entry of which the visitor decodes only what it needs.
 class RawEntry {
@@ -54,16 +34,21 @@ class RawEntry {
 struct OrderedRead {
   std::int64_t stop = 0;  // that of a Cursor
   bool is_raw = false;    // an event has no key, and its value is a RawEntry
+  // The query fails with Error::Kind::unreachable if it would have to wait for the store's owner or for the disk.
+  bool never_waits = false;
+  std::shared_ptr<PageCache> pages = {};  // may be null
 };
 
 class QueryReader {
  public:
-  using NextPage = std::function<Result<void>(Cursor&, EntryPage&)>;
+  // As Store::read_page().
+  using NextPage = std::function<Result<PagePtr>(Cursor&, EntryPage&)>;
 
   QueryReader(const StoreDefinition& store, const Query& query);
 
   // The serialized key of a query for one key.
   NullableBytes key() const { return range_.key; }
+  const OrderedRead& how() const { return how_; }
   // Reads one partition. Returns false if the visitor has stopped.
   Result<bool> read(const NextPage& next_page, const Visitor& visit);
 
@@ -76,12 +61,15 @@ class QueryReader {
   Serializer keys_;
   Serializer values_;
   Cursor range_;
-  bool is_raw_ = false;
+  OrderedRead how_;
 };
 
 // Gives a store an order. In its queries, `from` is then null or points to the Cursor to read, and `to` is null or
-// points to an OrderedRead. A query fails with Error::Kind::timed_out if an active task lacks the stop.
+// points to an OrderedRead. A query fails with Error::Kind::timed_out if an active task lacks the stop, or the
+// index at that stop.
 void order_keys(Graph& graph, std::string_view store, const KeyOrder& order);
+// Gives an ordered store the indexes that the list has at any time.
+void index_entries(Graph& graph, std::string_view store, const std::shared_ptr<IndexList>& indexes);
 
 // On the thread that owns the store.
 Result<void> query_store(Store& store, const Query& query, const Visitor& visit);

@@ -10,6 +10,7 @@
 #include "streams/operators/query.h"
 #include "streams/runtime/global_tables.h"
 #include "streams/runtime/worker.h"
+#include "streams/state/indexes.h"
 
 namespace highwater::streams {
 
@@ -30,6 +31,9 @@ class ApplicationBody {
         return std::make_unique<Worker>(instance, runner, index);
       });
     for (const JobRunner& runner : runners_) instance.wakers.push_back(runner.waker());
+    for (const StoreDefinition& store : instance.plan.graph.stores)
+      for (const std::function<void()>& wake : instance.wakers)
+        if (store.indexes) store.indexes->on_change(wake);
     instance.wake_jobs();
   }
 
@@ -55,31 +59,40 @@ class ApplicationBody {
     return client::partition_of_key(as_bytes(key), partition_count(store));
   }
 
-  Result<void> next_page(std::size_t store, std::int32_t partition, const Query& query, Cursor& cursor,
-                         EntryPage& page) const {
-    if (const auto shared = instance.find_task(task_of(store, partition))) {
-      const std::lock_guard lock(shared->mutex);
-      const bool is_active = shared->role == TaskStatus::Role::active;
-      const bool has_stop = shared->task && shared->task->store(store).has_snapshot(cursor.stop);
-      if (shared->task && (has_stop || query.allows_stale || is_active) &&
-          !shared->task->store(store).is_converting()) {
-        if (cursor.stop != 0 && !has_stop && is_active)
-          return failure(Error::Kind::timed_out, fmt::format("Partition {} has no snapshot of that cut", partition));
-        if (!has_stop) cursor.stop = 0;  // a standby replica knows no cuts
-        const bool was_open = shared->has_open_storage();
-        page.read(shared->task->store(store), cursor);
-        // Reads can open databases faster than their owners close them. One that was closed has nothing to flush.
-        if (!was_open && shared->has_open_storage() &&
-            service_gauge().has_reached(cursor.is_done ? MemoryPressure::throttle : MemoryPressure::refuse_new))
-          shared->storage->close_if_crowded();
-        // Its idle owner must close the database again, or act on the error.
-        if (shared->has_open_storage() != was_open || shared->task->error()) instance.wake_jobs();
-        if (!shared->task->error()) return {};
-      }
-    }
-    return failure(Error::Kind::unreachable,
-                   fmt::format("Partition {} of store '{}' is not available on this instance now", partition,
-                               instance.plan.graph.stores[store].name));
+  Result<PagePtr> next_page(std::size_t index, std::int32_t partition, const Query& query, const OrderedRead& how,
+                            Cursor& cursor, EntryPage& page) const {
+    const auto absent = [&] {
+      return failure(Error::Kind::unreachable,
+                     fmt::format("Partition {} of store '{}' is not available on this instance now", partition,
+                                 instance.plan.graph.stores[index].name));
+    };
+    const auto shared = instance.find_task(task_of(index, partition));
+    if (!shared) return absent();
+    const std::unique_lock lock =
+        how.never_waits ? std::unique_lock(shared->mutex, std::try_to_lock) : std::unique_lock(shared->mutex);
+    if (!lock || !shared->task) return absent();
+    Store& store = shared->task->store(index);
+    const bool is_active = shared->role == TaskStatus::Role::active;
+    const bool has_stop = store.has_snapshot(cursor.stop);
+    if ((!has_stop && !query.allows_stale && !is_active) || store.is_converting()) return absent();
+    if ((cursor.stop != 0 && !has_stop && is_active) ||
+        (!cursor.index.empty() && !(has_stop && store.has_index(cursor.index, cursor.stop))))
+      return failure(Error::Kind::timed_out, fmt::format("Partition {} has no snapshot of that cut", partition));
+    if (!has_stop) cursor.stop = 0;  // a standby replica knows no cuts
+    const bool was_open = shared->has_open_storage();
+    const bool avoids_disk = how.never_waits && shared->storage;
+    if (avoids_disk) shared->storage->avoid_disk();
+    PagePtr kept =
+        store.read_page(cursor, how.pages && !avoids_disk ? PageUse{how.pages, monotonic_ms()} : PageUse(), page);
+    const bool is_whole = !avoids_disk || shared->storage->allow_disk();
+    // Reads can open databases faster than their owners close them. One that was closed has nothing to flush.
+    if (!was_open && shared->has_open_storage() &&
+        service_gauge().has_reached(cursor.is_done ? MemoryPressure::throttle : MemoryPressure::refuse_new))
+      shared->storage->close_if_crowded();
+    // Its idle owner must close the database again, or act on the error.
+    if (shared->has_open_storage() != was_open || shared->task->error()) instance.wake_jobs();
+    if (shared->task->error() || !is_whole) return absent();
+    return kept;
   }
 
   Result<std::vector<std::int32_t>> partitions_for(std::size_t store, const Query& query, NullableBytes key) const {
@@ -205,7 +218,9 @@ Result<void> Application::query(std::string_view store, const Query& query, cons
   if (!partitions) return std::unexpected(partitions.error());
   for (const std::int32_t partition : *partitions) {
     const Result<bool> continues = reader.read(
-        [&](Cursor& cursor, EntryPage& page) { return body_->next_page(*index, partition, query, cursor, page); },
+        [&](Cursor& cursor, EntryPage& page) {
+          return body_->next_page(*index, partition, query, reader.how(), cursor, page);
+        },
         visit);
     if (!continues) return std::unexpected(continues.error());
     if (!*continues) break;

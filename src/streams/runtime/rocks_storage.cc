@@ -131,49 +131,50 @@ class RocksStorage final : public DiskStorage {
   }
 
   Result<bool> get(std::string_view key, std::string& value) override {
-    if (!exists_) return false;
+    if (!exists_ || misses_database()) return false;
     HW_TRY(open_database());
     was_read_ = true;
-    const rocksdb::Status status = database_->Get({}, key, &value);
-    if (status.ok() || status.IsNotFound()) return status.ok();
+    const rocksdb::Status status = database_->Get(read_options(), key, &value);
+    if (status.ok() || status.IsNotFound() || misses(status)) return status.ok();
     return std::unexpected(check(status).error());
   }
 
   Result<void> scan(std::string_view from, std::string_view to, const Visit& visit) override {
-    if (!exists_) return {};
+    if (!exists_ || misses_database()) return {};
     HW_TRY(open_database());
     was_read_ = true;
     const bool is_one_key = from.size() == to.size() && from.size() > slot_bytes &&
                             to.starts_with(from.substr(0, from.size() - slot_bytes));
     // Iterators are expensive to create. A nested scan finds none to reuse.
-    std::unique_ptr<Scanner>& idle = is_one_key ? key_scanner_ : range_scanner_;
+    std::unique_ptr<Scanner>& idle = avoids_disk_ ? memory_scanner_ : is_one_key ? key_scanner_ : range_scanner_;
     std::unique_ptr<Scanner> scanner = idle ? std::exchange(idle, nullptr) : std::make_unique<Scanner>();
     scanner->bound = scanner->end.assign(to).append(1, '\0');
     if (!scanner->iterator) {
-      rocksdb::ReadOptions options;
-      options.total_order_seek = !is_one_key;
+      rocksdb::ReadOptions options = read_options();
+      options.total_order_seek = !is_one_key || avoids_disk_;
       options.iterate_upper_bound = &scanner->bound;
       scanner->iterator.reset(database_->NewIterator(options));
     }
     rocksdb::Iterator& entry = *scanner->iterator;
     entry.Seek(from);
     while (entry.Valid() && visit(entry.key().ToStringView(), entry.value().ToStringView())) entry.Next();
+    if (misses(entry.status())) return {};  // an iterator may keep that status
     idle = std::move(scanner);
     return check(entry.status());
   }
 
   Result<void> scan_back(std::string_view from, std::string_view to, const Visit& visit) override {
-    if (!exists_) return {};
+    if (!exists_ || misses_database()) return {};
     HW_TRY(open_database());
     was_read_ = true;
     const rocksdb::Slice bound(from);
-    rocksdb::ReadOptions options;
+    rocksdb::ReadOptions options = read_options();
     options.total_order_seek = true;
     options.iterate_lower_bound = &bound;
     const std::unique_ptr<rocksdb::Iterator> entry(database_->NewIterator(options));
     entry->SeekForPrev(to);
     while (entry->Valid() && visit(entry->key().ToStringView(), entry->value().ToStringView())) entry->Prev();
-    return check(entry->status());
+    return misses(entry->status()) ? Result<void>() : check(entry->status());
   }
 
   void stage(std::string_view key, NullableBytes value) override {
@@ -219,6 +220,11 @@ class RocksStorage final : public DiskStorage {
   }
 
   bool is_open() const override { return database_ != nullptr; }
+  void avoid_disk() override { avoids_disk_ = true; }
+  bool allow_disk() override {
+    avoids_disk_ = false;
+    return !std::exchange(has_missed_, false);
+  }
   void expire(std::string_view prefix, std::int64_t time) override { unflushed_limits_[std::string(prefix)] = time; }
   void invalidate() override { is_invalid_ = true; }
   bool is_invalid() const override { return is_invalid_; }
@@ -230,6 +236,13 @@ class RocksStorage final : public DiskStorage {
     std::unique_ptr<rocksdb::Iterator> iterator;
   };
 
+  rocksdb::ReadOptions read_options() const {
+    rocksdb::ReadOptions options;
+    if (avoids_disk_) options.read_tier = rocksdb::kBlockCacheTier;
+    return options;
+  }
+  bool misses_database() { return avoids_disk_ && !database_ && (has_missed_ = true); }
+  bool misses(const rocksdb::Status& status) { return avoids_disk_ && status.IsIncomplete() && (has_missed_ = true); }
   Result<void> check(const rocksdb::Status& status) {
     if (status.ok()) return {};
     if (status.IsCorruption() || status.IsPathNotFound()) is_invalid_ = true;
@@ -251,6 +264,7 @@ class RocksStorage final : public DiskStorage {
   void drop_scanners() {
     key_scanner_.reset();
     range_scanner_.reset();
+    memory_scanner_.reset();
   }
   Result<void> wipe() {
     drop_scanners();
@@ -271,10 +285,13 @@ class RocksStorage final : public DiskStorage {
   std::unique_ptr<rocksdb::DB, CloseDatabase> database_;
   std::unique_ptr<Scanner> key_scanner_;
   std::unique_ptr<Scanner> range_scanner_;
+  std::unique_ptr<Scanner> memory_scanner_;  // for avoid_disk()
   rocksdb::WriteBatch batch_;
   rocksdb::Status staged_;
   bool exists_ = false;  // on disk, whether open or not
   bool was_read_ = false;
+  bool avoids_disk_ = false;
+  bool has_missed_ = false;
   bool is_invalid_ = false;
 };
 

@@ -33,6 +33,9 @@ class DiskStorage : public Storage {
   // After flush(): the same for any database, if the process is short of memory or descriptors.
   virtual void close_if_crowded() = 0;
   virtual bool is_open() const = 0;
+  // Between these two, a read leaves out what is not in memory. The second returns whether none had to.
+  virtual void avoid_disk() = 0;
+  virtual bool allow_disk() = 0;
   // The destructor deletes an invalid database.
   virtual void invalidate() = 0;
   virtual bool is_invalid() const = 0;

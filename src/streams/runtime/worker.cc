@@ -23,11 +23,11 @@ Result<Milliseconds> Worker::step() {
   do {
     delay_ = kafka::Task::until_woken;
     for (const auto part :
-         {&Worker::adopt_writers, &Worker::follow_turn, &Worker::update_pauses, &Worker::poll,
-          &Worker::apply_assignment, &Worker::restore, &Worker::take_orders, &Worker::mark_cuts, &Worker::process,
-          &Worker::ask_for_cuts, &Worker::finish_cuts, &Worker::serve_waits, &Worker::serve_merges,
-          &Worker::follow_wall_clock, &Worker::close_idle_windows, &Worker::update_pauses, &Worker::limit_memory,
-          &Worker::run_timers, &Worker::trim_snapshots})
+         {&Worker::adopt_writers,    &Worker::follow_turn,       &Worker::update_pauses,      &Worker::poll,
+          &Worker::apply_assignment, &Worker::restore,           &Worker::take_orders,        &Worker::mark_cuts,
+          &Worker::process,          &Worker::ask_for_cuts,      &Worker::finish_cuts,        &Worker::serve_waits,
+          &Worker::serve_merges,     &Worker::follow_wall_clock, &Worker::close_idle_windows, &Worker::update_pauses,
+          &Worker::limit_memory,     &Worker::run_timers,        &Worker::trim_snapshots,     &Worker::fill_indexes})
       if (ok()) (this->*part)();
   } while (ok() && delay_ == kafka::Task::at_once && monotonic_ms() < end);
   if (ok()) refresh_positions();

@@ -164,6 +164,7 @@ class Worker final : public Job {
   // worker_snapshots.cc: the earlier states of result stores
   NeededStops needed_stops() const;
   void trim_snapshots();
+  void fill_indexes();
   void spill_snapshots();
 
   // worker_time.cc: aligned tasks, records from the future, and idle windows

@@ -30,6 +30,7 @@ struct Cell {
   bool is_unsaved : 1 = false;
   bool may_be_logged : 1 = false;  // if not, a deletion needs no tombstone
   bool may_be_saved : 1 = false;
+  bool is_unindexed : 1 = false;    // it has left the indexes for a change
   std::uint16_t remembered_at = 0;  // the mark of the store since which its snapshots have had the former value
 };
 

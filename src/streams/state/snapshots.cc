@@ -51,6 +51,13 @@ std::optional<std::int64_t> Snapshots::horizon_at(std::int64_t number) const {
   return stop != nullptr ? std::optional(stop->horizon) : std::nullopt;
 }
 
+std::vector<std::int64_t> Snapshots::unchanged_stops() const {
+  std::vector<std::int64_t> numbers;
+  for (const Stop& stop : stops_)
+    if (stop.bytes_before == remembered_bytes_) numbers.push_back(stop.number);
+  return numbers;
+}
+
 void Snapshots::remember(Place place, NullableBytes value, std::int64_t timestamp) {
   const std::size_t charge = charge_of(log_.emplace_back(version_of(place, age_, value, timestamp)));
   bytes_ += charge;

@@ -60,6 +60,8 @@ class Snapshots {
   bool is_empty() const { return stops_.empty(); }
   // Nothing if it lacks the stop.
   std::optional<std::int64_t> horizon_at(std::int64_t number) const;
+  // Those since which no entry has changed, in order.
+  std::vector<std::int64_t> unchanged_stops() const;
   std::int64_t oldest_horizon() const { return stops_.empty() ? max_time : stops_.front().horizon; }
 
   // Before an entry changes. Only the first call after a mark is needed.

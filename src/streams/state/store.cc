@@ -3,6 +3,8 @@
 
 #include <utility>
 
+#include "streams/state/indexes.h"
+#include "streams/state/page_cache.h"
 #include "streams/state/snapshots.h"
 
 namespace highwater::streams {
@@ -20,7 +22,9 @@ Store::Store(const StoreDefinition& definition, Storage* storage, std::optional<
     key_codec_ = definition.format.key->clone();
     key_object_ = key_codec_->create();
   }
-  if (storage_ != nullptr) open_storage();
+  if (storage_ == nullptr) return;
+  open_storage();
+  if (definition.indexes && !definition.has_slots && !definition.retention) indexes_ = std::make_unique<Indexes>(*this);
 }
 
 Store::~Store() {
@@ -33,6 +37,17 @@ Store::~Store() {
 void Store::fail(const Error& error) {
   if (!error_) error_ = Error{.kind = error.kind, .text = "Store '" + definition_.name + "': " + error.text};
 }
+
+std::size_t Store::cached_bytes() const {
+  return cached_bytes_ + (evicted_keys_ ? evicted_keys_->bytes() : 0) + (has_snapshots_ ? snapshots_->bytes() : 0) +
+         (indexes_ ? indexes_->cached_bytes() : 0);
+}
+
+bool Store::has_index(std::string_view name, std::int64_t stop) const {
+  return indexes_ && indexes_->find(name, stop) != nullptr;
+}
+
+bool Store::fill_indexes() { return indexes_ && indexes_->fill(); }
 
 Store::Row* Store::find_row(std::string_view key) {
   Row* row = rows_.find(key);
@@ -118,14 +133,20 @@ void Store::mark_changed(Row& row, Cell& cell) {
   if (watermark_ != nullptr && definition_.retention) advance_stream_time(cell.slot.time);
 }
 
+void Store::prepare_change(const Row& row, Cell& cell) {
+  if (has_snapshots_) remember(row, cell);
+  if (indexes_) indexes_->remove(row, cell);
+  if (pages_) pages_->forget(row.position());
+}
+
 Cell& Store::overwrite(Row& row, Slot slot, NullableBytes value, std::int64_t timestamp) {
   Cell* cell = row.lower_bound(slot);
   if (cell == row.cells.end() || cell->slot != slot) {
     cell = &insert(row, cell, slot);
     cell->may_be_logged = cell->may_be_saved = may_be_uncached(row.key(), slot.time);
-    if (has_snapshots_ && read_saved(row.key(), slot)) fill_from_saved(*cell);
+    if ((has_snapshots_ || (indexes_ && !indexes_->is_empty())) && read_saved(row.key(), slot)) fill_from_saved(*cell);
   }
-  if (has_snapshots_) remember(row, *cell);
+  prepare_change(row, *cell);
   release(*cell);
   cell->bytes = value.value_or("");
   cell->exists = cell->has_bytes = value.has_value();
@@ -173,7 +194,7 @@ Cell& Store::modify(std::string_view key, Slot slot) {
     cell = &insert(row, cell, slot);
     if (read_saved(key, slot)) fill_from_saved(*cell);
   }
-  if (has_snapshots_) remember(row, *cell);
+  prepare_change(row, *cell);
   cell->is_modified = true;
   if (tracks_pending_) mark_pending(row, *cell);
   mark_changed(row, *cell);
@@ -243,11 +264,14 @@ void Store::drop_cells(const Predicate& should_drop) {
 }
 
 void Store::drop_expired() {
+  if (indexes_) indexes_->add_changed();
+  if (indexes_) indexes_->for_each(&Store::drop_expired);
   if (!std::exchange(has_deleted_cells_, false) && !definition_.retention) return;
   drop_cells([this](const Row&, const Cell& cell) { return is_expired(cell) || (!cell.exists && !cell.may_be_saved); });
 }
 
 void Store::evict() {
+  if (indexes_) indexes_->for_each(&Store::evict);
   // After the cache has lost most of its memory to others.
   if (evicted_keys_ && evicted_keys_->bytes() > cached_bytes_) evicted_keys_.reset();
   using Age = std::pair<std::int64_t, std::uint64_t>;

@@ -24,14 +24,19 @@
 #include <vector>
 
 #include "streams/state/encoding.h"
+#include "streams/state/entry_page.h"
 #include "streams/state/key_filter.h"
 #include "streams/state/row_index.h"
 #include "streams/state/storage.h"
 
 namespace highwater::streams {
 
+class Indexes;
+class IndexList;
 class Snapshots;
+class StorePages;
 struct NeededStops;
+struct PageUse;
 
 // Makes a key's position begin with bytes that sort like its value.
 struct KeyOrder {
@@ -52,6 +57,7 @@ struct StoreDefinition {
   std::shared_ptr<const Codec> object_codec = {};
   std::size_t object_growth = 4;  // the estimated size of an object, in multiples of its serialized size
   std::optional<KeyOrder> order = {};
+  std::shared_ptr<IndexList> indexes = {};  // may be null. A store with slots or without a storage has none
 
   const Codec& objects() const { return object_codec ? *object_codec : *format.value; }
 };
@@ -61,14 +67,6 @@ struct StoredEntry {
   Slot slot;
   std::int64_t timestamp = 0;
   std::string value;
-};
-
-// An entry where it lies.
-struct EntryView {
-  std::string_view key;
-  Slot slot;
-  std::int64_t timestamp = 0;
-  std::string_view value;
 };
 
 // An inclusive range of positions that next_page() consumes.
@@ -82,6 +80,7 @@ struct Cursor {
   bool descends = false;
   std::optional<std::string> key = {};  // if set, its position replaces `from` and `to`
   std::int64_t stop = 0;                // if set, the entries are those of that Store::mark_cut()
+  std::string index = {};               // if set, the positions are those of that IndexOrder. It needs a stop
 
   // For a reader that starts with small pages because it may stop early.
   void grow_pages() { page_entries = std::min<std::size_t>(4 * page_entries, 128); }
@@ -120,10 +119,13 @@ class Store {
 
   // The unexpired slots of a key between two times, in order. The visitor must not use this store.
   void scan_slots(std::string_view key, std::int64_t from, std::int64_t to, const SlotVisitor& visit);
-  // Copies the next unexpired entries. A page may be empty before the cursor is done. It must have the cursor's stop.
+  // Copies the next unexpired entries. A page may be empty before the cursor is done. It must have the cursor's stop
+  // and index.
   std::vector<StoredEntry> next_page(Cursor& cursor);
   // The same without copies. The visitor must not use this store.
   void visit_page(Cursor& cursor, const EntryVisitor& visit);
+  // The same into `page`, unless it returns a page that scans share.
+  std::shared_ptr<const EntryPage> read_page(Cursor& cursor, const PageUse& use, EntryPage& page);
   // Reads all entries.
   std::uint64_t count_entries();
 
@@ -137,6 +139,11 @@ class Store {
   // Frees their memory. The storage must be flushed afterwards.
   void spill_snapshots();
   std::size_t snapshot_bytes() const;
+
+  bool has_index(std::string_view name, std::int64_t stop) const;
+  // Follows the definition's IndexList, and adds some entries to an index that lacks them. Returns false if there was
+  // nothing to add.
+  bool fill_indexes();
 
   // The owning operator's event time, which survives restarts.
   std::int64_t stream_time() const { return stream_time_; }
@@ -170,11 +177,10 @@ class Store {
   void save();
   // After save(): drops the older or less recently used half of the cache.
   void evict();
-  std::size_t cached_bytes() const {
-    return cached_bytes_ + (evicted_keys_ ? evicted_keys_->bytes() : 0) + snapshot_bytes();
-  }
+  std::size_t cached_bytes() const;
 
  private:
+  friend class Indexes;
   using Row = CachedRow;
   struct Pending {
     Row* row;
@@ -197,6 +203,7 @@ class Store {
   void drop_cells(const Predicate& should_drop);
   std::vector<Row*> unsaved_rows();
   void encode(const Cell& cell, std::string& out);
+  void prepare_change(const Row& row, Cell& cell);
   void remember(const Row& row, Cell& cell);
   void follow_snapshots();
   void drop_snapshots();
@@ -205,6 +212,11 @@ class Store {
   void visit_at_stop(Cursor& cursor, const EntryVisitor& visit);
   void scan_saved(const Cursor& cursor, const Storage::Visit& visit);
   std::vector<std::pair<Row*, Cell*>> cached_page(const Cursor& cursor);
+  void copy_page(Cursor& cursor, std::size_t bytes, EntryPage& page);
+  std::shared_ptr<const EntryPage> read_new_page(Cursor& cursor, std::int64_t now_ms, EntryPage& page);
+  // Whether no entry from the cursor up to `last` has changed since the cursor's stop.
+  bool is_as_at_stop(Cursor range, const std::optional<std::string>& last);
+  static std::string prefix_of(std::string_view name);
   // Both are valid until the next call.
   std::string_view position_of(std::string_view key);
   std::string_view compute_position(std::string_view key);
@@ -213,6 +225,7 @@ class Store {
   }
   const std::string& storage_key(std::string_view position, Slot slot);
   void open_storage();
+  void save_entries();
   void stage_progress();
   void load_inputs();
   void append_progress(std::string& out) const;
@@ -266,6 +279,8 @@ class Store {
   std::size_t cached_bytes_ = 0;
   std::unique_ptr<Snapshots> snapshots_;  // from the first mark on
   bool has_snapshots_ = false;
+  std::unique_ptr<Indexes> indexes_;          // may be null
+  std::unique_ptr<StorePages> pages_;         // from the first scan on
   std::uint16_t mark_ = 0;                    // counts the marks, and leaves out 0
   std::int64_t snapshot_horizon_ = max_time;  // of the oldest one
   std::string position_buffer_;               // the last one that was computed

@@ -4,6 +4,7 @@
 #include <array>
 #include <utility>
 
+#include "streams/state/indexes.h"
 #include "streams/state/snapshots.h"
 #include "streams/state/store.h"
 
@@ -17,6 +18,7 @@ constexpr std::string_view progress_key = "p";
 constexpr std::string_view inputs_key = "i";
 // Replaying this much of a changelog costs less than creating a database for an empty store.
 constexpr std::int64_t short_changelog = 1'000;
+constexpr std::size_t max_unindexed_entries = 1'000;  // while it restores
 
 std::uint64_t hash_of_name(std::string_view name) { return XXH64(name.data(), name.size(), 0); }
 
@@ -58,8 +60,14 @@ bool Store::read_progress(FieldReader& reader) {
   return reader.is_complete();
 }
 
+std::string Store::prefix_of(std::string_view name) {
+  std::string prefix;
+  append_int64(prefix, static_cast<std::int64_t>(hash_of_name(name)));
+  return prefix;
+}
+
 void Store::open_storage() {
-  append_int64(prefix_, static_cast<std::int64_t>(hash_of_name(definition_.name)));
+  prefix_ = prefix_of(definition_.name);
   if (definition_.order) order_id_ = static_cast<std::int64_t>(hash_of_name(definition_.order->name) >> 2U) + 1;
   entry_prefix_ = order_id_ != 0 ? ordered_entry_prefix(prefix_, order_id_) : prefix_ + entry_tag;
   entries_end_ = order_id_ != 0 ? ordered_entry_prefix(prefix_, order_id_ + 1) : prefix_ + char{entry_tag + 1};
@@ -124,6 +132,7 @@ void Store::load_inputs() {
 }
 
 void Store::log_changes(const ChangelogWriter& write) {
+  if (indexes_) indexes_->add_changed();
   visit_rows(changed_rows_, [&](Row& row) {
     for (Cell& cell : row.from({row.changed_from, min_time})) {
       if (!cell.is_unlogged || error_) continue;
@@ -173,6 +182,7 @@ void Store::restore(NullableBytes key, NullableBytes value, std::string_view inp
   if (!key || key->size() < overhead || key->front() != entry_tag || (value && value->size() < 8))
     return fail({.text = "its changelog has a record of another program or version; use a new application.id"});
   drop_snapshots();
+  if (indexes_ && indexes_->changed_entries() >= max_unindexed_entries) indexes_->add_changed();
   const Slot slot = definition_.has_slots ? trailing_slot(*key) : Slot{};
   Cell& cell = overwrite(row_for(key->substr(1, key->size() - overhead)), slot,
                          value ? NullableBytes(value->substr(8)) : std::nullopt, value ? int64_at(*value, 0) : 0);
@@ -204,6 +214,12 @@ std::vector<Store::Row*> Store::unsaved_rows() {
 }
 
 void Store::save() {
+  if (indexes_) indexes_->add_changed();
+  save_entries();
+  if (indexes_) indexes_->save();
+}
+
+void Store::save_entries() {
   if (error_) return;
   // Otherwise these would keep the size of the largest commit, outside the cache's limit.
   pending_.shrink_to_fit();

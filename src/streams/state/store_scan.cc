@@ -55,6 +55,14 @@ void Store::scan_slots(std::string_view key, std::int64_t from, std::int64_t to,
 
 void Store::scan_saved(const Cursor& cursor, const Storage::Visit& visit) {
   if (!may_be_uncached(kept_horizon())) return;
+  if (cursor.from == cursor.to && !definition_.has_slots && cursor.from_slot <= Slot() && Slot() <= cursor.to_slot) {
+    const std::string& key = storage_key(cursor.from, {});
+    std::string value;
+    const Result<bool> found = storage_->get(key, value);
+    if (!found) fail(found.error());
+    if (found.value_or(false)) visit(key, value);
+    return;
+  }
   const std::string end = cursor.to ? storage_key(*cursor.to, cursor.to_slot) : entries_end_;
   const std::string& begin = storage_key(cursor.from, cursor.from_slot);
   const Result<void> scanned =

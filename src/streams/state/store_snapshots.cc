@@ -3,6 +3,7 @@
 #include <functional>
 #include <utility>
 
+#include "streams/state/indexes.h"
 #include "streams/state/snapshots.h"
 #include "streams/state/store.h"
 
@@ -48,6 +49,7 @@ void Store::mark_cut(std::int64_t number) {
   if (!snapshots_) snapshots_ = std::make_unique<Snapshots>(storage_, prefix_ + version_tag);
   snapshots_->mark(number, horizon());
   follow_snapshots();
+  if (indexes_) indexes_->mark_cut(number);
   if (++mark_ != 0) return;
   mark_ = 1;
   visit_rows(rows_.all(), [](Row& row) {
@@ -61,16 +63,28 @@ void Store::follow_snapshots() {
 }
 
 bool Store::has_snapshot(std::int64_t stop) const { return has_snapshots_ && snapshots_->horizon_at(stop); }
-std::size_t Store::snapshot_bytes() const { return has_snapshots_ ? snapshots_->bytes() : 0; }
-std::int64_t Store::snapshots_due() const { return has_snapshots_ ? snapshots_->trim_due() : max_time; }
+
+std::size_t Store::snapshot_bytes() const {
+  std::size_t bytes = has_snapshots_ ? snapshots_->bytes() : 0;
+  if (indexes_) indexes_->for_each([&](const Store& index) { bytes += index.snapshot_bytes(); });
+  return bytes;
+}
+
+std::int64_t Store::snapshots_due() const {
+  std::int64_t due = has_snapshots_ ? snapshots_->trim_due() : max_time;
+  if (indexes_) indexes_->for_each([&](const Store& index) { due = std::min(due, index.snapshots_due()); });
+  return due;
+}
 
 void Store::trim_snapshots(const NeededStops& needed, std::int64_t now_ms) {
+  if (indexes_) indexes_->for_each([&](Store& index) { index.trim_snapshots(needed, now_ms); });
   if (!has_snapshots_) return;
   snapshots_->trim(needed, now_ms);
   follow_snapshots();
 }
 
 void Store::spill_snapshots() {
+  if (indexes_) indexes_->for_each(&Store::spill_snapshots);
   if (!has_snapshots_ || error_) return;
   if (const Result<void> spilled = snapshots_->spill(); !spilled) fail(spilled.error());
   follow_snapshots();
@@ -78,6 +92,7 @@ void Store::spill_snapshots() {
 
 void Store::drop_snapshots() {
   if (!has_snapshots_) return;
+  if (indexes_) indexes_->for_each(&Store::drop_snapshots);
   snapshots_->clear();
   follow_snapshots();
 }
@@ -127,6 +142,10 @@ void Store::visit_at_stop(Cursor& cursor, const EntryVisitor& visit) {
 }
 
 void Store::visit_page(Cursor& cursor, const EntryVisitor& visit) {
+  if (Store* index = cursor.index.empty() || !indexes_ ? nullptr : indexes_->find(cursor.index, cursor.stop))
+    return index->visit_page(cursor, [&](const EntryView& entry) {
+      return visit({trailing_key(entry.key), entry.slot, entry.timestamp, entry.value});
+    });
   if (cursor.key) cursor.to = cursor.from = position_of(*cursor.key);
   cursor.key.reset();
   std::optional<std::int64_t> first_time = horizon();

@@ -187,12 +187,6 @@ def sql(kind, needs, text, route="POST /ksql", **more):
     return Call(route, needs, {"ksql": text}, statement=kind, **more)
 
 
-def postgres_call(statement):
-    """What the PostgreSQL listener sends to execute a short statement, without parameters or settings (sql/pgwire)."""
-    fields = statement + "\0" * 17
-    return "\2\0\0\0" + chr(4 + len(fields)) + fields
-
-
 def sql_listing(kind, needs, text):
     return sql(kind, needs, text, refusal=(200,), shows="hush")
 
@@ -218,7 +212,6 @@ SQL = [
     sql("select", READ, "SELECT * FROM b_table;", "POST /query-stream", shows="hush"),
     sql("select", READ, "SELECT * FROM b_data EMIT CHANGES;", "POST /query-stream", is_stream=True),
     sql("select", READ, "SELECT * FROM b_table;", "POST /highwater/pull", status=(503,)),  # it lacks what a server adds
-    listing("POST /highwater/postgres", READ, body=postgres_call("SELECT * FROM b_data LIMIT 1")),
     listing("POST /highwater/queries", SEE, "b_query", body={}),
     sql("print", READ, "PRINT 'b.data' FROM BEGINNING LIMIT 1;", "POST /query", shows="hush"),
     Call("POST /renew-query", OWNER, {"queryId": "{push}"}, status=(400,), refusal=(400,), shows="started with a bearer token"),
@@ -242,6 +235,7 @@ SQL = [
     sql("terminate", f"{COMMAND} {WRITE}", "TERMINATE B_QUERY;"),
     sql("create_view", f"{COMMAND} {SEE}", "CREATE VIEW b_plain AS SELECT k FROM b_data;"),
     sql("drop_view", f"{COMMAND} {SEE} commands:ALTER_CONFIGS", "DROP VIEW b_view;"),
+    sql("create_index", f"{COMMAND} {WRITE}", "CREATE INDEX ON b_counts (n);"), sql("drop_index", f"{COMMAND} {WRITE}", "DROP INDEX b_index;"),
     sql("refresh_view", SEE, "REFRESH MATERIALIZED VIEW b_keys;"),
     sql("rename_view", f"{COMMAND} {WRITE}", "ALTER MATERIALIZED VIEW b_keys RENAME TO b_renamed;"),
     sql("create_schema", COMMAND, "CREATE SCHEMA b_marts;"), sql("drop_schema", f"{COMMAND} commands:ALTER_CONFIGS", "DROP SCHEMA b_schema;"),

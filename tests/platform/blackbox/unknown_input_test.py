@@ -26,7 +26,6 @@ ANY_MEMBER = {
     r"connect (PUT|PATCH) /connectors/\{connector\}/config": "the body is a configuration",
     r"connect PUT /connector-plugins/\{plugin\}/config/validate": "the body is a configuration",
     r"connect PUT /highwater/setup": "the body is a configuration",
-    r"sql-server POST /highwater/postgres": "the body is no JSON",
     r"console \* /api/proxy/.*": "the service behind it checks",
 }
 

@@ -213,6 +213,8 @@ class TwoTeams(unittest.TestCase):
             CREATE TABLE b_rows (k STRING PRIMARY KEY, hush INT) WITH (KAFKA_TOPIC='b.data', VALUE_FORMAT='JSON');
             CREATE VIEW b_view AS SELECT k FROM b_data; CREATE SCHEMA b_schema;
             CREATE MATERIALIZED VIEW b_keys WITH (KAFKA_TOPIC='b.keys') AS SELECT k FROM b_data;
+            CREATE MATERIALIZED VIEW b_counts WITH (KAFKA_TOPIC='b.counts') AS SELECT k, COUNT(*) AS n FROM b_data GROUP BY k;
+            CREATE INDEX b_index ON b_counts (n, k);
             CREATE SOURCE TABLE b_table (k STRING PRIMARY KEY, hush INT) WITH (KAFKA_TOPIC='b.data', VALUE_FORMAT='JSON');"""}))
         until(PATIENCE, "the processing log", lambda: "B_QUERY" in self.services["console"].get(f"/api/topics/{PROCESSING_LOG}/records").text)
         push = self.enterContext(sql.open("POST", "/query-stream", {"sql": "SELECT * FROM b_data EMIT CHANGES;"}))

@@ -3,6 +3,7 @@
 import os
 import re
 import socket
+import ssl
 import struct
 import subprocess
 import unittest
@@ -11,14 +12,24 @@ from tests.harness.databases.postgres import PROGRAMS
 from tests.harness.waiting import PATIENCE
 from tests.sql.support.server import SqlTest, eventually
 
+SSL_REQUEST = 80877103
 needs_psql = unittest.skipUnless(PROGRAMS, "needs Debian's postgresql")
 
 
 class Wire:
-    def __init__(self, test, port):
+    def __init__(self, test, port, login=None):
+        """A login is sent over TLS."""
         self.socket = test.enterContext(socket.create_connection(("127.0.0.1", port), PATIENCE))
+        if login:
+            self.send("", struct.pack(">i", SSL_REQUEST))
+            test.assertEqual(self.socket.recv(1), b"S")
+            self.socket = test.enterContext(ssl.create_default_context(cafile=test.platform.ca).wrap_socket(self.socket, server_hostname="127.0.0.1"))
+        self.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         self.input = test.enterContext(self.socket.makefile("rb"))
-        self.send("", b"\0\3\0\0user\0ann\0\0")
+        self.send("", f"\0\3\0\0user\0{login[0] if login else 'ann'}\0\0".encode())
+        if login:
+            test.assertEqual(self.input.read(9), b"R\0\0\0\x08\0\0\0\3")
+            self.send("p", f"{login[1]}\0".encode())
         self.greeting = self.read()
 
     def send(self, kind, body):

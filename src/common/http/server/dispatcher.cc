@@ -103,6 +103,24 @@ StreamPtr Dispatcher::open(Request request, const RequestSource& source) {
   return stream;
 }
 
+StreamPtr Dispatcher::open_direct(Request request, const RequestSource& source, const Route& route) {
+  request.peer = source.peer;
+  auto stream = std::make_shared<Stream>(std::move(request), *source.listener, budget_, on_outcome_);
+  stream->progress() = {.route = &route, .received = now_, .login_checked = now_, .has_whole_body = true};
+  if (const auto rejection = check_state()) {
+    fail(*stream, *rejection);
+  } else {
+    authenticate(stream);
+  }
+  return stream;
+}
+
+std::optional<Rejection> Dispatcher::check_state() const {
+  if (is_stopping_) return Rejection{503, "The server is shutting down."};
+  if (budget_->is_exceeded()) return server_overloaded();
+  return std::nullopt;
+}
+
 StreamPtr Dispatcher::reject(const Rejection& rejection, const RequestSource& source) {
   auto stream = std::make_shared<Stream>(Request{.peer = source.peer}, *source.listener, budget_);
   stream->progress().received = now_;
@@ -127,8 +145,7 @@ std::optional<Response> Dispatcher::screen(const Request& request, OriginVerdict
     if (policy.methods != "*" && std::ranges::count(split_list(policy.methods), request.method) == 0)
       return error({403, "This method is not in access.control.allow.methods."});
   }
-  if (is_stopping_) return error({503, "The server is shutting down."});
-  if (budget_->is_exceeded()) return error(server_overloaded());
+  if (const auto rejection = check_state()) return error(*rejection);
   if (match.status == 400) return error({400, "The URL is not percent-encoded UTF-8, or has over 1000 parameters."});
   if (match.route == nullptr) {
     Response response = error({match.status, fmt::format("HTTP {} {}", match.status, reason_phrase(match.status))});
@@ -205,13 +222,13 @@ void Dispatcher::receive_body(Stream& stream, std::string_view bytes) {
   stream.append_body(bytes);
 }
 
-void Dispatcher::advance(const StreamPtr& stream) {
+void Dispatcher::advance(const StreamPtr& stream, const DirectCall* direct) {
   authenticate_again(stream);
   Stream::Progress& progress = stream->progress();
   if (progress.is_dispatched) return;
   if (const auto status = stream->status(); !status.is_admitted || status.phase != Stream::Phase::pending) return;
   const Route& route = *progress.route;
-  if (route.options.body == Body::buffered) {
+  if (direct == nullptr && route.options.body == Body::buffered) {
     if (!large_requests_.take_turn(stream, body_limit(route))) {
       progress.body_deadline = Instant::never();
       return;
@@ -224,7 +241,17 @@ void Dispatcher::advance(const StreamPtr& stream) {
     stream->move_body_to_request();
   }
   progress.is_dispatched = true;
-  if (const auto dispatched = dispatch(stream, route); !dispatched) fail(*stream, dispatched.error());
+  const auto dispatched = direct != nullptr ? dispatch(stream, *direct) : dispatch(stream, route);
+  if (!dispatched) fail(*stream, dispatched.error());
+}
+
+Result<void, Rejection> Dispatcher::dispatch(const StreamPtr& stream, const DirectCall& call) {
+  RequestUsage& usage = *stream->request().usage;
+  HW_TRY(usage.check());
+  run_guarded(*stream, [&] { call.at_once(stream); });
+  if (stream->status().phase != Stream::Phase::pending) return {};
+  HW_TRY(usage.try_add(stream_thread_bytes));
+  return stream_pool_.submit([this, stream, handler = call.handler] { run_async(stream, handler); }, usage.user());
 }
 
 Result<void, Rejection> Dispatcher::dispatch(const StreamPtr& stream, const Route& route) {
@@ -241,12 +268,16 @@ Result<void, Rejection> Dispatcher::dispatch(const StreamPtr& stream, const Rout
 void Dispatcher::run_handler(const StreamPtr& stream, const Route& route) const {
   if (const auto rejection = check_input(route, stream->request())) return fail(*stream, *rejection);
   if (route.handler) return run_guarded(*stream, [&] { stream->respond(route.handler(stream->request())); });
+  run_async(stream, route.async_handler);
+}
+
+void Dispatcher::run_async(const StreamPtr& stream, const AsyncHandler& handler) const {
   // The handler gets a reference count of its own, to notice when it drops an unfinished exchange.
   const ExchangePtr exchange(stream.get(), [owner = stream, format = options_.error_format](Stream*) mutable {
     if (owner->is_writable()) owner->respond(format(500, internal_error));
     std::exchange(owner, nullptr)->abort();
   });
-  run_guarded(*stream, [&] { route.async_handler(exchange); });
+  run_guarded(*stream, [&] { handler(exchange); });
 }
 
 void Dispatcher::offload(const ExchangePtr& exchange, AsyncHandler handler) {

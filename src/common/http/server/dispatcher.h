@@ -23,6 +23,12 @@ struct FieldView {
   std::string_view value;
 };
 
+// What answers a call of another protocol, in place of its route's handler.
+struct DirectCall {
+  AsyncHandler at_once;  // runs first, on the event loop. It responds completely or not at all
+  AsyncHandler handler;
+};
+
 class Dispatcher {
  public:
   Dispatcher(const ServerOptions& options, const Router& router);
@@ -38,13 +44,15 @@ class Dispatcher {
 
   // Takes a request without its body. If it is refused, the stream has its response.
   StreamPtr open(Request request, const RequestSource& source);
+  // For a DirectCall, which has only its login checked. The route is in no router, and names it in metrics and logs.
+  StreamPtr open_direct(Request request, const RequestSource& source, const Route& route);
   // A stream for a request that could not be read.
   StreamPtr reject(const Rejection& rejection, const RequestSource& source);
   void fail(Exchange& exchange, const Rejection& rejection) const;
   void receive_body(Stream& stream, std::string_view bytes);
   // Starts the handler when it is due, enforces the read timeout, and ends a request whose login is no longer valid.
   // Call it at least once a second.
-  void advance(const StreamPtr& stream);
+  void advance(const StreamPtr& stream, const DirectCall* direct = nullptr);
   // Call once per response. The fields include Content-Length and are valid until the next call.
   std::span<const FieldView> begin_response(Stream& stream, const Stream::Status& status);
   void offload(const ExchangePtr& exchange, AsyncHandler handler);
@@ -61,7 +69,10 @@ class Dispatcher {
   void authenticate(const StreamPtr& stream);
   void authenticate_again(const StreamPtr& stream);
   Result<void, Rejection> dispatch(const StreamPtr& stream, const Route& route);
+  Result<void, Rejection> dispatch(const StreamPtr& stream, const DirectCall& call);
   void run_handler(const StreamPtr& stream, const Route& route) const;
+  void run_async(const StreamPtr& stream, const AsyncHandler& handler) const;
+  std::optional<Rejection> check_state() const;
   void run_guarded(Exchange& exchange, const auto& work) const;
   void add_cors_fields(const Request& request);
   std::string_view date();

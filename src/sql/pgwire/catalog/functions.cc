@@ -144,17 +144,25 @@ Value define_view(const sql::Call& call) {
   return entry != nullptr ? snapshot_of(call).view_definition(*entry) : Value();
 }
 
+// Both are null unless the first argument is an index.
+std::pair<const Entry*, const Snapshot::IndexEntry*> index_at(const sql::Call& call) {
+  const std::int64_t oid = object_at(call, 0, oids::regclass).as_int();
+  const Entry* entry = snapshot_of(call).find_owner(oid);
+  const Snapshot::IndexEntry* index = entry != nullptr ? entry->find_index(oid) : nullptr;
+  return {index != nullptr ? entry : nullptr, index};
+}
+
 Value define_index(const sql::Call& call) {
-  const Entry* entry = entry_at(call, [](const Entry& it) { return it.index(); });
-  if (entry == nullptr) return {};
+  const auto [entry, index] = index_at(call);
+  if (entry == nullptr || index == nullptr) return {};
   const auto column = static_cast<std::size_t>(call.integer_or(1, 0));
-  if (column > entry->key_width()) return Value::string("");
-  if (column > 0) return Value::string(quote_name(swap_case(entry->columns()[column - 1].name)));
-  std::string text = entry->index_definition();
+  if (column > index->columns.size()) return Value::string("");
+  if (column > 0) return Value::string(quote_name(swap_case(entry->columns()[index->columns[column - 1]].name)));
+  std::string text = entry->index_definition(*index);
   // The readable form omits the schema.
   if (constexpr std::string_view schema = " ON public.";
       call.has(2) && call[2].as_bool() && entry->schema_oid == public_schema)
-    text.replace(text.find(schema, quote_name(entry->key_name()).size()), schema.size(), " ON ");
+    text.replace(text.find(schema, quote_name(index->name).size()), schema.size(), " ON ");
   return Value::string(text);
 }
 
@@ -163,8 +171,8 @@ Value index_column_property(const sql::Call& call) {
   constexpr std::string_view present[] = {"asc",        "nulls_last",   "orderable",
                                           "returnable", "search_array", "search_nulls"};
   constexpr std::string_view absent[] = {"desc", "nulls_first", "distance_orderable"};
-  const Entry* entry = entry_at(call, [](const Entry& it) { return it.index(); });
-  if (entry == nullptr || call.integer(1) < 1 || std::cmp_greater(call.integer(1), entry->key_width())) return {};
+  const Snapshot::IndexEntry* index = index_at(call).second;
+  if (index == nullptr || call.integer(1) < 1 || std::cmp_greater(call.integer(1), index->columns.size())) return {};
   const std::string name = lower_case(call.text(2));
   if (std::ranges::count(present, name) > 0) return Value::boolean(true);
   return std::ranges::count(absent, name) > 0 ? Value::boolean(false) : Value();

@@ -67,9 +67,18 @@ std::string Snapshot::Entry::key_text() const {
   return text;
 }
 
-std::string Snapshot::Entry::index_definition() const {
-  return fmt::format("CREATE UNIQUE INDEX {} ON {}.{} USING btree ({})", quote_name(key_name()), quote_name(schema),
-                     quote_name(name), key_text());
+const Snapshot::IndexEntry* Snapshot::Entry::find_index(std::int64_t id) const {
+  const auto found = std::ranges::find(indexes, id, &IndexEntry::oid);
+  return found != indexes.end() ? &*found : nullptr;
+}
+
+std::string Snapshot::Entry::index_definition(const IndexEntry& own) const {
+  const Columns all = columns();
+  std::string list;
+  for (const std::size_t column : own.columns)
+    list += (list.empty() ? "" : ", ") + quote_name(swap_case(all[column].name));
+  return fmt::format("CREATE {}INDEX {} ON {}.{} USING {} ({})", own.is_unique ? "UNIQUE " : "", quote_name(own.name),
+                     quote_name(schema), quote_name(name), own.is_hash ? "hash" : "btree", list);
 }
 
 std::string Snapshot::Entry::qualified(std::string_view own) const {
@@ -100,6 +109,12 @@ Oid Snapshot::schema_owner(Oid schema) const {
   return schema_owners_.contains(schema) ? schema_owners_.at(schema) : roles_.begin()->first;
 }
 
+Oid Snapshot::unused_oid(std::string_view name) const {
+  Oid oid = oid_for(name);
+  while (relations_.contains(oid) || index_owners_.contains(oid)) oid += oids_per_source;
+  return oid;
+}
+
 void Snapshot::add(Entry entry, std::string_view owner) {
   const std::string& full_name = entry.source->name;
   std::string prefix = full_name.substr(0, full_name.find('.') + 1);
@@ -111,10 +126,24 @@ void Snapshot::add(Entry entry, std::string_view owner) {
   }
   entry.name = swap_case(full_name.substr(prefix.size()));
   entry.owner = add_role(owner.substr(owner.starts_with("User:") ? 5 : 0));
-  for (entry.oid = oid_for(entry.source->name); relations_.contains(entry.oid);) entry.oid += oids_per_source;
+  entry.oid = unused_oid(full_name);
   by_name_[full_name] = entry.oid;
-  if (entry.key_width() > 0) by_name_.emplace(prefix + swap_case(entry.key_name()), entry.index());
-  relations_.emplace(entry.oid, entry);
+  Entry& added = relations_.emplace(entry.oid, entry).first->second;
+  if (entry.key_width() > 0) {
+    std::vector<std::size_t>& columns = added.indexes.emplace_back(IndexEntry{entry.index(), entry.key_name()}).columns;
+    while (columns.size() < entry.key_width()) columns.push_back(columns.size());
+  }
+  for (const IndexPtr& index : entry.defined_indexes) {
+    IndexEntry own{
+        unused_oid(prefix + index->name), swap_case(index->name), {}, false, index->is_unique, index->is_hash};
+    const Columns all = entry.columns();
+    for (const std::string& column : index->columns)
+      if (const auto found = std::ranges::find(all, column, &Column::name); found != all.end())
+        own.columns.push_back(static_cast<std::size_t>(found - all.begin()));
+    index_owners_[own.oid] = entry.oid;
+    added.indexes.push_back(std::move(own));
+  }
+  for (const IndexEntry& index : added.indexes) by_name_.emplace(prefix + swap_case(index.name), index.oid);
 }
 
 void Snapshot::add(const DefinedFunctions& all) {
@@ -124,6 +153,8 @@ void Snapshot::add(const DefinedFunctions& all) {
 }
 
 const Snapshot::Entry* Snapshot::find_owner(std::int64_t oid) const {
+  if (const auto index = index_owners_.find(static_cast<Oid>(oid)); index != index_owners_.end() && index->first == oid)
+    return &relations_.at(index->second);
   const auto found = relations_.find(static_cast<Oid>(oid) / oids_per_source * oids_per_source);
   if (found == relations_.end()) return nullptr;
   const Entry& entry = found->second;
@@ -177,12 +208,12 @@ std::string quote_name(std::string_view name) {
 
 std::optional<std::vector<std::string>> split_name(std::string_view text) {
   constexpr std::size_t max_name_tokens = 9;
-  PgResult<PgTokens> in = PgTokens::read(text, max_name_tokens);
+  PgResult<TokenList> in = read_tokens(text, max_name_tokens);
   if (!in) return std::nullopt;
   std::vector<std::string> parts;
   do {
-    if (!in->peek().is_name() || in->peek().value.empty()) return std::nullopt;
-    parts.push_back(in->take().value);
+    if (!in->peek().is_name() || in->peek().value().empty()) return std::nullopt;
+    parts.push_back(in->take().value());
   } while (in->accept("."));
   return in->at_end() ? std::optional(parts) : std::nullopt;
 }

@@ -23,13 +23,25 @@ inline constexpr Oid catalog_schema = 11, public_schema = 2200, information_sche
 
 class Snapshot {
  public:
+  // That of a primary key, or one of a view.
+  struct IndexEntry {
+    Oid oid = 0;
+    std::string name;
+    std::vector<std::size_t> columns;  // in Entry::columns()
+    bool is_primary = true;
+    bool is_unique = true;
+    bool is_hash = false;
+  };
+
   struct Entry {
     SourcePtr source;
     bool may_read = false;
     bool may_write = false;
     std::shared_ptr<const PlainView> view = {};  // if `source` is only the shape of one
     std::set<std::string> inputs = {};           // of a view, by the engine's names
+    std::vector<IndexPtr> defined_indexes = {};
     // add() sets these.
+    std::vector<IndexEntry> indexes = {};
     std::string name = {};
     std::string schema = "public";
     Oid schema_oid = public_schema;
@@ -48,7 +60,9 @@ class Snapshot {
     std::string qualified(std::string_view own) const;
     std::string key_name() const { return name + "_pkey"; }
     std::string key_text() const;
-    std::string index_definition() const;
+    // Null if it has none with that OID.
+    const IndexEntry* find_index(std::int64_t id) const;
+    std::string index_definition(const IndexEntry& own) const;
     std::string description() const;
   };
 
@@ -89,9 +103,11 @@ class Snapshot {
 
  private:
   Oid add_role(std::string_view name);
+  Oid unused_oid(std::string_view name) const;
 
   Properties settings_;
   std::map<Oid, Entry> relations_;
+  std::map<Oid, Oid> index_owners_;  // of the views' indexes, each of which has the OIDs of a source
   std::map<std::string, Oid> by_name_;
   std::map<Oid, std::string> schemas_ = {
       {catalog_schema, "pg_catalog"}, {public_schema, "public"}, {information_schema, "information_schema"}};

@@ -83,7 +83,7 @@ std::optional<Oid> find_named(const Snapshot& snapshot, Oid type, std::vector<st
 
 std::optional<Oid> find_type(std::string_view name) {
   constexpr std::size_t max_type_tokens = 10;
-  PgResult<PgTokens> in = PgTokens::read(name, max_type_tokens);
+  PgResult<TokenList> in = read_tokens(name, max_type_tokens);
   const std::optional<Oid> type = in ? take_type_name(*in) : std::nullopt;
   return type && in->at_end() ? type : std::nullopt;
 }
@@ -165,7 +165,7 @@ std::string SystemCatalog::object_name(Oid type, std::int64_t oid) const {
     const Snapshot::Entry* entry = snapshot_.find_owner(oid);
     if (entry == nullptr) name = name_with(system_table_names(), oid);
     if (entry != nullptr && id != entry->constraint())
-      name = entry->qualified(id == entry->oid ? entry->name : entry->key_name());
+      name = entry->qualified(id == entry->oid ? entry->name : entry->find_index(id)->name);
   }
   return name.value_or(std::to_string(oid));
 }

@@ -135,11 +135,12 @@ Value numbers(std::size_t count, serde::Type type, std::int64_t first, std::int6
 }
 
 void fill_class(Filler& out, const Entry& entry) {
-  const bool has_key = entry.key_width() > 0;
   const char* kind = entry.view ? "v" : entry.source->is_view ? "m" : "r";
-  out.add(entry.oid, entry.name, entry.owner, entry.view ? 0 : 2, has_key, kind,
+  out.add(entry.oid, entry.name, entry.owner, entry.view ? 0 : 2, !entry.indexes.empty(), kind,
           entry.source->columns.size() + (entry.source->window ? 2 : 0), entry.source->is_view, entry.view ? "n" : "d");
-  if (has_key) out.add(entry.index(), entry.key_name(), entry.owner, 403, false, "i", entry.key_width(), false, "n");
+  for (const Snapshot::IndexEntry& index : entry.indexes)
+    out.add(index.oid, index.name, entry.owner, index.is_hash ? 405 : 403, false, "i", index.columns.size(), false,
+            "n");
 }
 
 // As in PostgreSQL, the rule of a view is a part of it, and depends on what it reads.
@@ -151,28 +152,30 @@ void fill_dependencies(Filler& out, const Entry& entry) {
 }
 
 void fill_attributes(Filler& out, const Entry& entry) {
-  for (std::size_t number = 0; const Column& column : entry.columns()) {
+  const auto add = [&](Oid relation, const Column& column, std::size_t number) {
     const Oid type = oid_of(column.type);
-    const Value name = Value::string(swap_case(column.name));
-    ++number;
-    for (const Oid relation : {entry.oid, entry.index()})
-      if (relation == entry.oid || number <= entry.key_width())
-        out.add(relation, name, type, length_of(type), number, find_element(type) != nullptr ? 1 : 0,
-                modifier_of(column.type), is_passed_by_value(type), alignment_of(type), storage_of(type),
-                relation == entry.oid && is_required(entry, number), collation_of(type));
-  }
+    out.add(relation, swap_case(column.name), type, length_of(type), number, find_element(type) != nullptr ? 1 : 0,
+            modifier_of(column.type), is_passed_by_value(type), alignment_of(type), storage_of(type),
+            relation == entry.oid && is_required(entry, number), collation_of(type));
+  };
+  const Columns columns = entry.columns();
+  for (std::size_t i = 0; i < columns.size(); ++i) add(entry.oid, columns[i], i + 1);
+  for (const Snapshot::IndexEntry& index : entry.indexes)
+    for (std::size_t i = 0; i < index.columns.size(); ++i) add(index.oid, columns[index.columns[i]], i + 1);
 }
 
-void fill_index(Filler& out, const Entry& entry) {
-  const std::size_t width = entry.key_width();
-  const Columns columns = entry.columns();
-  std::vector<Value> collations, classes;
-  for (const Column& column : std::span(columns).first(width)) {
-    collations.push_back(Value::int64(collation_of(oid_of(column.type))));
-    classes.push_back(Value::int64(operator_class_of(oid_of(column.type))));
+void fill_indexes(Filler& out, const Entry& entry) {
+  const Columns columns = entry.indexes.empty() ? Columns() : entry.columns();
+  for (const Snapshot::IndexEntry& index : entry.indexes) {
+    std::vector<Value> keys, collations, classes;
+    for (const std::size_t column : index.columns) {
+      keys.push_back(Value::int32(static_cast<std::int32_t>(column) + 1));
+      collations.push_back(Value::int64(collation_of(oid_of(columns[column].type))));
+      classes.push_back(Value::int64(operator_class_of(oid_of(columns[column].type))));
+    }
+    out.add(index.oid, entry.oid, keys.size(), keys.size(), index.is_unique, index.is_primary, Value::array(keys),
+            Value::array(collations), Value::array(classes), numbers(keys.size(), serde::Type::int32, 0, 0));
   }
-  out.add(entry.index(), entry.oid, width, width, numbers(width, serde::Type::int32, 1, 1), Value::array(collations),
-          Value::array(classes), numbers(width, serde::Type::int32, 0, 0));
 }
 
 void fill_constraint(Filler& out, const Entry& entry) {
@@ -303,11 +306,11 @@ constexpr SystemTable system_tables[] = {
      "aclitem[], attoptions text[], attfdwoptions text[], attmissingval anyarray",
      for_each_source<fill_attributes>},
     {"pg_index", 2610,
-     "indexrelid oid ?, indrelid oid ?, indnatts int2 ?, indnkeyatts int2 ?, indisunique bool t, indnullsnotdistinct "
-     "bool, indisprimary bool t, indisexclusion bool, indimmediate bool t, indisclustered bool, indisvalid bool t, "
+     "indexrelid oid ?, indrelid oid ?, indnatts int2 ?, indnkeyatts int2 ?, indisunique bool ?, indnullsnotdistinct "
+     "bool, indisprimary bool ?, indisexclusion bool, indimmediate bool t, indisclustered bool, indisvalid bool t, "
      "indcheckxmin bool, indisready bool t, indislive bool t, indisreplident bool, indkey int2vector ?, indcollation "
      "oidvector ?, indclass oidvector ?, indoption int2vector ?, indexprs pg_node_tree, indpred pg_node_tree",
-     for_each_key<fill_index>},
+     for_each_source<fill_indexes>},
     {"pg_constraint", 2606,
      "oid oid ?, conname name ?, connamespace oid @, contype char p, condeferrable bool, condeferred bool, "
      "convalidated bool t, conrelid oid ?, contypid oid, conindid oid ?, conparentid oid, confrelid oid, "
@@ -349,6 +352,7 @@ constexpr SystemTable system_tables[] = {
      [](Filler& out) {
        out.add(2, "heap", "t");
        out.add(403, "btree", "i");
+       out.add(405, "hash", "i");
      }},
     {"pg_collation", 3456,
      "oid oid ?, collname name ?, collnamespace oid 11, collowner oid 10, collprovider char ?, collisdeterministic "
@@ -390,7 +394,7 @@ constexpr SystemTable system_tables[] = {
      "bool t, definition text ?",
      for_each_source<[](Filler& out, const Entry& entry) {
        if (entry.source->is_view && !entry.view)
-         out.add(entry.name, out.owner_of(entry), entry.key_width() > 0, out.snapshot.view_definition(entry));
+         out.add(entry.name, out.owner_of(entry), !entry.indexes.empty(), out.snapshot.view_definition(entry));
      }>},
     {"pg_views", 0, "schemaname name @, viewname name ?, viewowner name ?, definition text ?",
      for_each_source<[](Filler& out, const Entry& entry) {
@@ -414,8 +418,9 @@ constexpr SystemTable system_tables[] = {
                answer->condition.empty() ? Value() : Value::string(answer->condition));
      }>},
     {"pg_indexes", 0, "schemaname name @, tablename name ?, indexname name ?, tablespace name, indexdef text ?",
-     for_each_key<[](Filler& out, const Entry& entry) {
-       out.add(entry.name, entry.key_name(), entry.index_definition());
+     for_each_source<[](Filler& out, const Entry& entry) {
+       for (const Snapshot::IndexEntry& index : entry.indexes)
+         out.add(entry.name, index.name, entry.index_definition(index));
      }>},
     {"pg_stat_all_tables", 0, table_statistics, for_each_source<fill_statistics>},
     {"pg_stat_user_tables", 0, table_statistics, for_each_source<fill_statistics>},
@@ -527,17 +532,17 @@ Type column_type(Oid oid) {
 
 // Calls `visit` with the name, the type and the token of the default, which may be the end.
 void for_each_column(const SystemTable& table, const auto& visit) {
-  PgTokens in = PgTokens::read(table.columns, SIZE_MAX).value();
+  TokenList in = read_tokens(table.columns, SIZE_MAX).value();
   do {
-    const std::string name = in.take().value;
+    const std::string name = in.take().value();
     const Oid type = take_type_name(in).value();
-    visit(name, type, in.peek().is(",") ? PgToken() : in.take());
+    visit(name, type, in.peek().is(",") ? Token() : in.take());
   } while (in.accept(","));
 }
 
-Value default_value(Oid type, const PgToken& written) {
+Value default_value(Oid type, const Token& written) {
   if (written.is("?") || written.is("@") || written.is("null")) return {};
-  if (written.kind != PgToken::Kind::end) return decode_value(written.value, type, Format::text).value();
+  if (written.kind != TokenKind::end) return decode_value(written.value(), type, Format::text).value();
   if (type == oids::character) return Value::string("");
   const bool has_zero = type == oids::boolean || Type(kind_of(type)).is_numeric();
   return has_zero ? decode_value("0", type, Format::text).value() : Value();
@@ -555,7 +560,7 @@ const SystemTable* find_system_table(std::string_view name) {
 
 SourcePtr source_of(const SystemTable& table, const std::string& name) {
   Source source{.name = name, .kind = SourceKind::table, .read_only = true, .is_system = true};
-  for_each_column(table, [&](const std::string& column, Oid type, const PgToken& /*written*/) {
+  for_each_column(table, [&](const std::string& column, Oid type, const Token& /*written*/) {
     source.columns.push_back({swap_case(column), column_type(type)});
   });
   return std::make_shared<Source>(std::move(source));
@@ -566,7 +571,7 @@ void read_system_table(const SystemTable& table, const Snapshot& snapshot,
   if (table.fill == nullptr) return;
   Filler out{snapshot, visit};
   out.row.resize(Source().readable_columns().size());
-  for_each_column(table, [&](const std::string& /*column*/, Oid type, const PgToken& written) {
+  for_each_column(table, [&](const std::string& /*column*/, Oid type, const Token& written) {
     if (written.is("?")) out.marked.emplace_back(out.row.size(), kind_of(type));
     if (written.is("@")) out.of_schema.emplace_back(out.row.size(), type);
     out.row.push_back(default_value(type, written));

@@ -20,7 +20,7 @@ namespace highwater::sql::pg {
 class TestCatalog final : public PullHost {
  public:
   PgResult<void> run(std::string_view text) {
-    HW_ASSIGN(PgTokens tokens, PgTokens::read(text, max_tokens));
+    HW_ASSIGN(TokenList tokens, read_tokens(text, max_tokens));
     const Oid types[] = {oids::text, oids::int4};
     const Parameter values[] = {{"1"}, {"2"}};
     HW_ASSIGN(const Translation translation, translate(std::move(tokens), types, values));
