@@ -223,6 +223,7 @@ class PullRun {
   SqlResult<void> check_revision(std::int32_t partition) const {
     const Plan& plan = *running_->plan;
     if (plan.revision == 0 || !final_group(plan)) return {};
+    if (query_.never_waits) return unavailable("The table's revision must be read.");
     bool is_current = false;
     const auto compare = [&](const streams::Event& event) {
       is_current = *static_cast<const std::string_view*>(event.value) == std::to_string(plan.revision);

@@ -225,6 +225,9 @@ class PostgresCall {
   }
 
   std::unique_ptr<ReusablePlan> make_reusable_plan(const Statement& written, std::size_t count) {
+    // An unused WITH query may name anything, and looking for that would block the event loop.
+    const auto is_known = [&](const Relation& it) { return catalog().sources.contains(it.name); };
+    if (!std::ranges::all_of(named_sources(*written.query), is_known)) return nullptr;
     const LogStatePtr state = session_.state;
     const std::vector<pg::Parameter>& values = reply_->arguments.parameters;
     PgResult<TokenList> tokens = pg::read_tokens(call_.statement, count);

@@ -496,8 +496,9 @@ class QueryRequest {
 
   SqlResult<void> read_sorted(const PullQuery& query, const SortPlan& sort, RowSink& sink) const {
     using enum RowSorter::Output;
-    RowSorter sorter(sort, is_forwarded() ? candidates : result, backend_.push_state, spill_opener(backend_.settings),
-                     sink);
+    SpillOpener spill = spill_opener(backend_.settings);
+    if (session_.never_waits) spill = [] -> SqlResult<SpillFilePtr> { return would_wait(); };
+    RowSorter sorter(sort, is_forwarded() ? candidates : result, backend_.push_state, std::move(spill), sink);
     HW_TRY(read_table(query, sorter));
     return sorter.finish();
   }
