@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "common/foundation/base/utf8.h"
+#include "common/io/linux/clock.h"
 #include "common/io/linux/wait.h"
 #include "serde/cdc/capture_status.h"
 #include "serde/datetime/calendar.h"
@@ -114,6 +115,14 @@ std::string fault_remedy(const Fault& fault, const Source* input, const Source& 
 }
 
 // Follows the connector's name.
+// A connector reports itself as behind until its database has first answered, although its statement may be recent.
+bool is_starting_in_time(const CaptureTrouble& trouble, const std::optional<CaptureAge>& age) {
+  constexpr std::int64_t max_start_ms = 8'000;
+  return trouble.cause == CaptureTrouble::Cause::state && trouble.replica == cdc::ReplicaState::current &&
+         trouble.state == cdc::CaptureState::behind && age &&
+         io::read_wall().ms - std::min(age->as_of_ms, trouble.since_ms) < max_start_ms;
+}
+
 // `source` is null for a table that was declared by hand.
 std::string gap_predicate(const ConnectorGap& listed, const std::string& table, const DatabaseSource* source) {
   const cdc::Gap& gap = listed.gap;
@@ -330,7 +339,8 @@ void AnswerCheck::add_trouble(const Source& input, Findings& found) const {
   const CaptureWatch& captures = session_.backend.captures;
   if (is_captured(input) && !captures.is_loaded())
     return found.push_back({partial, "The state of the connectors is not known yet.", Finding::Wait::helps});
-  const std::optional<CaptureTrouble> trouble = connector_trouble(session_.backend, input);
+  std::optional<CaptureTrouble> trouble = connector_trouble(session_.backend, input);
+  if (trouble && is_starting_in_time(*trouble, captures.as_of(input.topic))) trouble.reset();
   const DefinitionPtr definition = input.has_envelope ? captures.definition_of(input.topic) : nullptr;
   const bool is_dropped = definition && definition->table.is_dropped;
   const std::optional<Error> failure = definition ? captures.follow_failure(input.topic) : std::nullopt;

@@ -312,7 +312,8 @@ TEST_CASE("journal: a record that a full disk has refused does not return, whene
           expected = {"e", "f"};
         },
         1 + (seed % 3));
-    while (!has_begun) rig.world.run_for(Duration::from_us(50));
+    const auto is_waiting = [] { return !has_begun; };
+    while (is_waiting()) rig.world.run_for(Duration::from_us(50));
     rig.world.run_for(Duration::from_us(static_cast<std::int64_t>(seed) * 100));
     seed % 4 == 0 ? rig.machine.kill(*rig.process) : rig.machine.power_cut();
     if (seed % 4 != 0) rig.machine.boot();
