@@ -127,7 +127,9 @@ class FormerRowDeleter {
             "A concurrent statement started another query on the topic before the earlier rows were deleted");
       if (written) written = write_tombstones_with(*producer);
       if (written) return {};
-      if (written.error().kind != kafka::Error::Kind::fenced)
+      // A partition's leader has its own code for a producer that another statement has fenced.
+      if (written.error().kind != kafka::Error::Kind::fenced &&
+          written.error().code != api::wire_code(api::ErrorCode::invalid_producer_epoch))
         return cluster_error("Cannot write to the topic", written.error());
     }
     return unavailable(
