@@ -114,7 +114,6 @@ std::string fault_remedy(const Fault& fault, const Source* input, const Source& 
                      skip);
 }
 
-// Follows the connector's name.
 // A connector reports itself as behind until its database has first answered, although its statement may be recent.
 bool is_starting_in_time(const CaptureTrouble& trouble, const std::optional<CaptureAge>& age) {
   constexpr std::int64_t max_start_ms = 8'000;
@@ -123,7 +122,7 @@ bool is_starting_in_time(const CaptureTrouble& trouble, const std::optional<Capt
          io::read_wall().ms - std::min(age->as_of_ms, trouble.since_ms) < max_start_ms;
 }
 
-// `source` is null for a table that was declared by hand.
+// The text follows the connector's name. `source` is null for a table that was declared by hand.
 std::string gap_predicate(const ConnectorGap& listed, const std::string& table, const DatabaseSource* source) {
   const cdc::Gap& gap = listed.gap;
   const std::string since = datetime::format_iso_timestamp(gap.since_ms).substr(0, 19) + "Z";
