@@ -1,10 +1,8 @@
 // Input: what a client sends. The output is whole messages. The input is also tried as a parameter of every
-// type, which is refused or stays one expression, and as a statement, whose strings keep their content.
+// type, which is refused or stays one expression, and as a statement, whose query is the same in a command.
 #include "common/foundation/base/check.h"
+#include "sql/pgwire/parameters.h"
 #include "sql/pgwire/test_host.h"
-#include "sql/pgwire/translate.h"
-#include "sql/syntax/lexer.h"
-#include "sql/syntax/parser.h"
 #include "tests/fuzz/target.h"
 
 namespace highwater::fuzz {
@@ -12,15 +10,16 @@ namespace highwater::fuzz {
 static void try_as_parameter(std::string_view bytes) {
   using namespace sql::pg;
   const sql::TokenList tokens = read_tokens("SELECT 1-$1 AS a", 9).value();
+  const sql::TokenList view = read_tokens("CREATE VIEW v AS SELECT 1-$1 AS a", 19).value();
   for (const PgType& type : scalar_types()) {
     for (const sql::Oid oid : {type.oid, type.array}) {
       for (const Format format : {Format::text, Format::binary}) {
-        const auto translated = translate(tokens, {&oid, 1}, std::vector{Parameter{std::string(bytes), format}});
-        if (!translated) continue;
-        const auto parsed = sql::parse_statement({translated->text});
-        if (!parsed && oid == sql::oids::interval) continue;  // the parser checks an interval's text
-        HW_CHECK(parsed && parsed->query->select.size() == 1 && parsed->query->select[0].alias == "A");
-        if (oid == sql::oids::text) HW_CHECK(parsed->query->select[0].expr->args[1]->text == bytes);
+        const Binding binding{{oid}, {{std::string(bytes), format}}};
+        const auto direct = parse(tokens, binding);
+        const auto command = direct ? parse(view, binding) : direct;
+        if (!command) continue;
+        HW_CHECK(to_sql(*direct->statement.query) == to_sql(*command->statement.query));
+        if (oid == sql::oids::text) HW_CHECK(command->statement.query->select[0].expr->args[1]->text == bytes);
       }
     }
   }
@@ -28,21 +27,16 @@ static void try_as_parameter(std::string_view bytes) {
 
 static void try_as_statement(std::string_view text) {
   using namespace sql::pg;
-  PgResult<sql::TokenList> tokens = read_tokens(text, 1000);
-  sql::Oid types[3] = {};
-  const auto translated = tokens ? translate_with_placeholders(*tokens, types) : std::unexpected(tokens.error());
-  if (!translated) return;
-  if (const auto parsed = sql::parse_statement({translated->text}))
-    infer_parameter_types(*parsed, {}, {.is_postgres = true}, types);
-  // Casts and the arrays of ANY and ALL are spelled anew.
-  for (std::size_t i = 0; tokens->peek(i).kind != sql::TokenKind::end; ++i)
-    if (tokens->peek(i).is("::") || tokens->peek(i).value().contains('{')) return;
-  sql::Lexer lexer(translated->text);
-  for (sql::Token token = lexer.next(); token.kind != sql::TokenKind::end; token = lexer.next()) {
-    if (token.kind != sql::TokenKind::string) continue;
-    while (!tokens->at_end() && tokens->peek().kind != sql::TokenKind::string) tokens->take();
-    HW_CHECK(tokens->take().value() == token.unquoted());
-  }
+  const auto parsed = [](std::string_view statement) -> PgResult<ParsedStatement> {
+    HW_ASSIGN(sql::TokenList tokens, read_tokens(statement, 1000));
+    return parse(std::move(tokens), {{0, 0, 0}}, {Parameters::placeholders});
+  };
+  PgResult<ParsedStatement> direct = parsed(text);
+  if (!direct) return;
+  infer_parameter_types(direct->statement, {}, {.is_postgres = true}, direct->types);
+  if (direct->statement.kind != sql::StatementKind::select) return;
+  if (const auto command = parsed("CREATE VIEW v AS " + std::string(text)))
+    HW_CHECK(to_sql(*direct->statement.query) == to_sql(*command->statement.query));
 }
 
 static void run(ByteView input) {

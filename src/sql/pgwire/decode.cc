@@ -191,7 +191,7 @@ int sign_of_infinite_time(std::string_view bytes, Oid type, Format format) {
 PgResult<Value> decode_value(std::string_view bytes, Oid type, Format format, const TimeZone& zone) {
   const bool is_text = format == Format::text;
   Decoded value;
-  // The translation of a statement reads an interval, which may have months.
+  // The parser reads an interval, which may have months.
   if (const PgType* scalar = find_scalar(type); scalar != nullptr && type != oids::interval && scalar->array != 0) {
     value = is_text ? decode_text_scalar(bytes, *scalar, zone) : decode_binary_scalar(bytes, *scalar);
   } else if (const PgType* element = find_element(type); element != nullptr && element->oid != oids::interval) {

@@ -149,8 +149,4 @@ void append_extended_report(std::string& out, const Message& report, std::string
   copy.text("");
 }
 
-std::size_t count_characters(std::string_view text) {
-  return static_cast<std::size_t>(std::ranges::count_if(text, [](char c) { return (c & 0xC0) != 0x80; }));
-}
-
 }  // namespace highwater::sql::pg

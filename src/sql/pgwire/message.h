@@ -83,6 +83,4 @@ Severity severity_of(const Message& report);
 std::string_view code_of(const Message& report);
 void append_extended_report(std::string& out, const Message& report, std::string_view more_text);
 
-std::size_t count_characters(std::string_view text);
-
 }  // namespace highwater::sql::pg

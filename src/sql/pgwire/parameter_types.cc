@@ -6,7 +6,7 @@
 #include "sql/expression/binder.h"
 #include "sql/functions/registry.h"
 #include "sql/functions/system_functions.h"
-#include "sql/pgwire/translate.h"
+#include "sql/pgwire/parameters.h"
 #include "sql/types/database_type.h"
 #include "sql/types/interval_value.h"
 

@@ -5,10 +5,11 @@
 #include <algorithm>
 
 #include "common/foundation/base/text.h"
+#include "common/foundation/base/utf8.h"
 #include "sql/execution/insert.h"
 #include "sql/pgwire/catalog/system_catalog.h"
 #include "sql/pgwire/encoding.h"
-#include "sql/pgwire/translate.h"
+#include "sql/pgwire/results.h"
 #include "sql/runtime/query_properties.h"
 #include "sql/server/audit.h"
 #include "sql/server/errors.h"
@@ -26,7 +27,6 @@ namespace {
 using pg::PgResult;
 
 constexpr char postgres_reply_type[] = "application/octet-stream";
-constexpr std::size_t bytes_per_postgres_token = 512;  // with its copies, and its part of a syntax tree
 constexpr std::size_t max_reused_statement_bytes = 16 << 10;
 constexpr std::size_t max_bytes_on_loop = 2 << 10;
 constexpr int runs_between_plans = 32;
@@ -38,24 +38,23 @@ struct PostgresReply final : ResultEncoder {
 
   const LinkedCallPtr linked;
   const pg::Call& call = linked->call;
-  std::vector<Oid> parameter_types = call.parameter_types;  // with the inferred ones
-  pg::Arguments arguments;
-  std::shared_ptr<const pg::Translation> translation;  // may be null
+  pg::Binding binding{call.parameter_types};  // with the inferred types
+  std::vector<pg::Format> result_formats;
+  TokenPlaces places;
   std::shared_ptr<const Query> query;
   std::vector<pg::PgColumn> columns;
   std::shared_ptr<const pg::SystemCatalog> system;  // may be null
-  TimeZone zone;
-  std::optional<pg::PgError> own_error;  // behind the Error that begin() or add() has returned
-  std::string progress;                  // messages about the transaction, which also precede an error
+  std::optional<pg::PgError> own_error;             // behind the Error that begin() or add() has returned
+  std::string progress;                             // messages about the transaction, which also precede an error
 
   bool only_describes() const override { return call.kind == pg::Call::Kind::describe; }
 
   SqlResult<void> begin(std::string& out, const Columns& planned, const std::string& warning) override {
-    columns = pg::result_columns(*query, planned, *translation);
+    columns = pg::result_columns(*query, planned);
     // The precision may depend on a parameter's value.
     if (!call.parameter_types.empty())
       for (pg::PgColumn& column : columns) column.modifier = -1;
-    for (pg::PgColumn& column : columns) column.zone = zone;
+    for (pg::PgColumn& column : columns) column.zone = binding.zone;
     HW_TRY(remember(describe(out)));
     HW_TRY(remember(check_interval_style()));
     if (!warning.empty()) pg::append_report(out, pg::Severity::warning, {pg::sqlstate::warning, warning});
@@ -83,12 +82,12 @@ struct PostgresReply final : ResultEncoder {
   }
 
   PgResult<void> describe(std::string& out) {
-    pg::append_parameter_description(out, parameter_types);
+    pg::append_parameter_description(out, binding.types);
     if (columns.empty()) {
       pg::append_message(out, 'n');
       return {};
     }
-    const PgResult<void> has_formats = pg::set_formats(columns, arguments.result_formats);
+    const PgResult<void> has_formats = pg::set_formats(columns, result_formats);
     std::string description;
     pg::append_row_description(description, columns);
     // Drivers prepare the statement again after exactly this error.
@@ -120,12 +119,12 @@ struct PostgresReply final : ResultEncoder {
   }
 
   pg::PgError error_of(const Error& error) const {
-    return own_error.value_or(translation ? translation->error_of(error) : pg::Translation().error_of(error));
+    return own_error.value_or(pg::error_in(call.statement, error, places));
   }
 
   void append_error(std::string& out, const pg::PgError& error) const {
     const std::size_t before =
-        call.characters_before + pg::count_characters(call.statement.substr(0, error.offset.value_or(0)));
+        call.characters_before + count_characters(call.statement.substr(0, error.offset.value_or(0)));
     pg::append_report(out, pg::Severity::error, error, error.offset ? before + 1 : 0);
   }
 };
@@ -148,9 +147,12 @@ class PostgresCall {
  public:
   // `prepared` may be null. It returns to its connection if the statement is a pull query.
   PostgresCall(Session session, std::shared_ptr<PostgresReply> reply, std::unique_ptr<PreparedQuery> prepared = {})
-      : session_(std::move(session)), reply_(std::move(reply)), call_(reply_->call), prepared_(std::move(prepared)) {
-    // Drivers write values into strings, where ${name} must stay as it is.
-    session_.allows_variables = false;
+      : session_(std::move(session)),
+        reply_(std::move(reply)),
+        call_(reply_->call),
+        binding_(reply_->binding),
+        prepared_(std::move(prepared)) {
+    session_.binding = &binding_;
   }
 
   // Responds unless it fails.
@@ -160,17 +162,12 @@ class PostgresCall {
       return respond("COMMIT");
     }
     for (const auto& [name, value] : call_.properties) HW_TRY(checked(set_property(session_.overrides, name, value)));
-    std::size_t count = 0;
-    for (Lexer lexer(call_.statement, Spelling::postgres); lexer.next().kind != TokenKind::end;) ++count;
-    HW_TRY(reserve(count * bytes_per_postgres_token));
-    HW_ASSIGN(reply_->arguments, pg::Arguments::parse(call_.arguments));
-    HW_ASSIGN(TokenList tokens, pg::read_tokens(call_.statement, count));
-    if (std::ranges::count(reply_->parameter_types, oids::unspecified) > 0) HW_TRY(infer_types(tokens));
+    HW_TRY(read_arguments());
+    if (std::ranges::count(binding_.types, oids::unspecified) > 0) HW_TRY(infer_types());
     HW_TRY(recode_parameters());
     const std::string zone = property_or(*call_.settings, "timezone", "UTC");
-    reply_->zone = find_session_zone(zone).value_or(TimeZone());
-    HW_ASSIGN(Statement statement, parse(pg::translate(std::move(tokens), reply_->parameter_types,
-                                                       reply_->arguments.parameters, reply_->zone)));
+    binding_.zone = find_session_zone(zone).value_or(TimeZone());
+    HW_ASSIGN(Statement statement, parse(pg::Parameters::bound));
     HW_TRY(check_search_path(statement));
     HW_TRY(checked(open_system_catalog(session_, statement, *call_.settings)));
     reply_->system = session_.system;
@@ -181,23 +178,19 @@ class PostgresCall {
     reply_->query = statement.query;
     if (property_or(*call_.settings, recency_property, "") == "on")
       session_.overrides[std::string(recency_property)] = "true";
-    if (prepared_ && !session_.system && statement.query->emit == Emit::none) remember(statement, count);
+    if (prepared_ && !session_.system && statement.query->emit == Emit::none) remember(statement);
     return checked(run_select(session_, statement, format()));
   }
 
   // Returns whether it has responded.
   bool run(const ReusablePlan& plan) {
-    if (!plan.serves(call_, session_.state) || !reserve(0)) return false;
-    PgResult<pg::Arguments> arguments = pg::Arguments::parse(call_.arguments);
-    if (!arguments) return false;
-    reply_->arguments = std::move(*arguments);
-    reply_->parameter_types = plan.parameter_types;
-    reply_->translation = plan.translation;
-    reply_->zone = plan.zone;
+    if (!plan.serves(call_, session_.state) || !read_arguments()) return false;
+    binding_.types = plan.parameter_types;
+    binding_.zone = plan.zone;
     reply_->query = plan.statement.query;
     session_.overrides = plan.overrides;
-    if (!recode_parameters() || !plan.has_values(reply_->arguments)) return false;
-    std::optional<Exprs> parameters = open_parameters(*plan.translation);
+    if (!recode_parameters() || !plan.has_values(binding_.values)) return false;
+    std::optional<Exprs> parameters = pg::constants_for(plan.open, binding_);
     return parameters && run_planned(session_, plan.statement, plan.plans, std::move(*parameters), format());
   }
 
@@ -205,48 +198,33 @@ class PostgresCall {
   const Catalog& catalog() const { return session_.engine().catalog(); }
   ResultFormat format() const { return {ResultFormat::Items::encoded, false, postgres_reply_type, reply_}; }
 
-  std::optional<Exprs> open_parameters(const pg::Translation& translation) const {
-    const std::vector<pg::Parameter>& values = reply_->arguments.parameters;
-    Exprs nodes;
-    for (const pg::Translation::OpenParameter& open : translation.open) {
-      if (open.index >= values.size()) return std::nullopt;
-      nodes.push_back(pg::parameter_node(open, reply_->parameter_types[open.index], values[open.index], reply_->zone));
-      if (!nodes.back()) return std::nullopt;
-    }
-    return nodes;
-  }
-
-  void remember(const Statement& written, std::size_t tokens) {
+  void remember(const Statement& written) {
     if (prepared_->patience-- == 0) {
       prepared_->patience = runs_between_plans;
-      if (auto plan = make_reusable_plan(written, tokens)) prepared_->plan = std::move(plan);
+      if (auto plan = make_reusable_plan(written)) prepared_->plan = std::move(plan);
     }
     reply_->linked->prepared->put(std::move(prepared_));
   }
 
-  std::unique_ptr<ReusablePlan> make_reusable_plan(const Statement& written, std::size_t count) {
+  std::unique_ptr<ReusablePlan> make_reusable_plan(const Statement& written) {
     // An unused WITH query may name anything, and looking for that would block the event loop.
     const auto is_known = [&](const Relation& it) { return catalog().sources.contains(it.name); };
     if (!std::ranges::all_of(named_sources(*written.query), is_known)) return nullptr;
     const LogStatePtr state = session_.state;
-    const std::vector<pg::Parameter>& values = reply_->arguments.parameters;
-    PgResult<TokenList> tokens = pg::read_tokens(call_.statement, count);
-    if (!tokens || !reserve(count * bytes_per_postgres_token)) return nullptr;
-    auto translation = pg::translate_for_reuse(std::move(*tokens), reply_->parameter_types, values, reply_->zone);
-    const std::optional<Exprs> parameters = translation ? open_parameters(*translation) : std::nullopt;
+    Session second = session_;
+    second.memory = std::make_shared<http::Reservation>(session_.exchange->request().reservation());
+    PgResult<pg::ParsedStatement> parsed = second.parse_postgres(call_.statement, pg::Parameters::open);
+    const std::optional<Exprs> parameters = parsed ? pg::constants_for(parsed->open, binding_) : std::nullopt;
     if (!parameters) return nullptr;
-    SqlResult<Statement> open = parse_statement({translation->text}, nullptr, catalog().view_lookup());
-    if (!open || open->kind != StatementKind::select) return nullptr;
-    set_session_zone(*open, written.query->session_zone);
-    std::optional<PullPlans> plans = plan_for_reuse(session_, *open, *parameters, written);
+    set_session_zone(parsed->statement, written.query->session_zone);
+    std::optional<PullPlans> plans = plan_for_reuse(session_, parsed->statement, *parameters, written);
     if (!plans || session_.state != state) return nullptr;
-    std::map<std::size_t, pg::Parameter> fixed;
-    for (const std::size_t index : translation->written)
-      fixed[index] = index < values.size() ? values[index] : pg::Parameter();
-    return std::make_unique<ReusablePlan>(state, call_.settings, call_.properties, std::move(fixed),
-                                          reply_->parameter_types,
-                                          std::make_shared<pg::Translation>(std::move(*translation)), reply_->zone,
-                                          session_.overrides, std::move(*open), std::move(*plans));
+    std::map<std::size_t, pg::Parameter> bound;
+    for (const std::size_t index : parsed->bound)
+      bound[index] = index < binding_.values.size() ? binding_.values[index] : pg::Parameter();
+    return std::make_unique<ReusablePlan>(state, call_.settings, call_.properties, std::move(bound), binding_.types,
+                                          std::move(parsed->open), binding_.zone, session_.overrides,
+                                          std::move(parsed->statement), std::move(*plans));
   }
 
   template <class T>
@@ -259,18 +237,23 @@ class PostgresCall {
     }
   }
 
-  // Also for the copies of the call.
-  PgResult<void> reserve(std::size_t bytes) const {
-    bytes += 5 * (call_.statement.size() + call_.arguments.size());
-    if (const auto fits = session_.exchange->request().reserve(bytes); !fits)
+  PgResult<void> read_arguments() {
+    constexpr std::size_t copies = 5;
+    if (const auto fits =
+            session_.exchange->request().reserve(copies * (call_.statement.size() + call_.arguments.size()));
+        !fits)
       return std::unexpected(postgres_error(fits.error()));
+    HW_ASSIGN(pg::Arguments arguments, pg::Arguments::parse(call_.arguments));
+    binding_.values = std::move(arguments.parameters);
+    reply_->result_formats = std::move(arguments.result_formats);
     return {};
   }
 
-  PgResult<Statement> parse(PgResult<pg::Translation> translation) {
-    HW_TRY(translation);
-    reply_->translation = std::make_shared<pg::Translation>(std::move(*translation));
-    return checked(session_.parse({reply_->translation->text}));
+  PgResult<Statement> parse(pg::Parameters parameters) {
+    HW_ASSIGN(pg::ParsedStatement parsed, session_.parse_postgres(call_.statement, parameters));
+    binding_.types = std::move(parsed.types);
+    reply_->places = std::move(parsed.places);
+    return std::move(parsed.statement);
   }
 
   // A name without a schema is always in public, so the statement must not mean another one in PostgreSQL.
@@ -292,13 +275,13 @@ class PostgresCall {
     return {};
   }
 
-  PgResult<void> infer_types(const TokenList& tokens) {
-    HW_ASSIGN(const Statement statement, parse(pg::translate_with_placeholders(tokens, reply_->parameter_types)));
+  PgResult<void> infer_types() {
+    HW_ASSIGN(const Statement statement, parse(pg::Parameters::placeholders));
     HW_TRY(checked(open_system_catalog(session_, statement, *call_.settings)));
     HW_TRY(check_names(statement));  // the types would tell something about a hidden source
     const Catalog with_system = session_.system ? session_.system->catalog_for(*statement.query, catalog()) : Catalog();
     pg::infer_parameter_types(statement, session_.system ? with_system : catalog(), postgres_expression_rules(),
-                              reply_->parameter_types);
+                              binding_.types);
     return {};
   }
 
@@ -310,11 +293,10 @@ class PostgresCall {
 
   PgResult<void> recode_parameters() {
     const pg::Encoding encoding = pg::client_encoding(*call_.settings);
-    std::vector<pg::Parameter>& all = reply_->arguments.parameters;
-    for (std::size_t i = 0; i < std::min(all.size(), reply_->parameter_types.size()) && encoding != pg::Encoding::utf8;
-         ++i) {
+    std::vector<pg::Parameter>& all = binding_.values;
+    for (std::size_t i = 0; i < std::min(all.size(), binding_.types.size()) && encoding != pg::Encoding::utf8; ++i) {
       if (!all[i].bytes) continue;
-      HW_ASSIGN(all[i].bytes, pg::to_utf8(*all[i].bytes, reply_->parameter_types[i], all[i].format, encoding));
+      HW_ASSIGN(all[i].bytes, pg::to_utf8(*all[i].bytes, binding_.types[i], all[i].format, encoding));
     }
     return {};
   }
@@ -330,7 +312,7 @@ class PostgresCall {
     HW_TRY(reply_->describe(out_));
     if (reply_->only_describes()) return respond("");
     HW_TRY(checked(session_.refresh()));
-    HW_TRY(checked(create_processing_log_stream(session_, {{statement.text}})));
+    HW_TRY(checked(create_processing_log_stream(session_, statement)));
     HW_ASSIGN(Json result, changes_rows ? change_rows(statement) : run_at_once(statement));
     if (changes_session(statement.kind)) {
       pg::MessageWriter message(out_, pg::properties_message);
@@ -395,6 +377,7 @@ class PostgresCall {
   Session session_;
   std::shared_ptr<PostgresReply> reply_;
   const pg::Call& call_;
+  pg::Binding& binding_;
   std::unique_ptr<PreparedQuery> prepared_;
   std::string out_;
 };

@@ -14,7 +14,7 @@ std::size_t prepared_bytes(const PreparedQuery& query) {
   std::size_t bytes = 256 + 2 * query.key.size();
   if (!query.plan) return bytes;
   bytes += (8 << 10) + 128 * query.plan->statement.text.size();
-  for (const auto& [index, value] : query.plan->written) bytes += value.bytes ? value.bytes->size() : 0;
+  for (const auto& [index, value] : query.plan->bound) bytes += value.bytes ? value.bytes->size() : 0;
   for (const PullPlan& scan : query.plan->plans.tree.scans)
     bytes += (4 << 10) + 1024 * scan.table->columns.size() + 128 * (scan.keys ? scan.keys->size() : 0);
   return bytes;
@@ -27,11 +27,10 @@ bool ReusablePlan::serves(const pg::Call& call, const LogStatePtr& present) cons
          properties == call.properties;
 }
 
-bool ReusablePlan::has_values(const pg::Arguments& arguments) const {
-  return std::ranges::all_of(written, [&](const auto& entry) {
+bool ReusablePlan::has_values(const std::vector<pg::Parameter>& values) const {
+  return std::ranges::all_of(bound, [&](const auto& entry) {
     const auto& [index, value] = entry;
-    return index < arguments.parameters.size() && arguments.parameters[index].bytes == value.bytes &&
-           arguments.parameters[index].format == value.format;
+    return index < values.size() && values[index].bytes == value.bytes && values[index].format == value.format;
   });
 }
 

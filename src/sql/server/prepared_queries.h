@@ -12,7 +12,7 @@
 
 #include "common/foundation/base/mutex.h"
 #include "common/http/server/usage.h"
-#include "sql/pgwire/translate.h"
+#include "sql/pgwire/parameters.h"
 #include "sql/server/queries.h"
 
 namespace highwater::sql {
@@ -23,17 +23,17 @@ struct ReusablePlan {
   std::weak_ptr<const LogState> state;
   std::shared_ptr<const Properties> settings;
   Properties properties;
-  std::map<std::size_t, pg::Parameter> written;  // see pg::Translation::written
+  std::map<std::size_t, pg::Parameter> bound;  // see pg::ParsedStatement
 
   std::vector<Oid> parameter_types;  // with the inferred ones
-  std::shared_ptr<const pg::Translation> translation;
+  std::vector<pg::OpenParameter> open;
   TimeZone zone;
   Properties overrides;  // of the Session
   Statement statement;
   PullPlans plans;
 
   bool serves(const pg::Call& call, const LogStatePtr& present) const;
-  bool has_values(const pg::Arguments& arguments) const;
+  bool has_values(const std::vector<pg::Parameter>& values) const;
 };
 
 struct PreparedQuery {

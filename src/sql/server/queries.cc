@@ -17,6 +17,7 @@
 #include "sql/runtime/spill_file.h"
 #include "sql/runtime/stream_scan.h"
 #include "sql/server/audit.h"
+#include "sql/server/bound_query.h"
 #include "sql/server/conditions.h"
 #include "sql/server/errors.h"
 #include "sql/server/migrated_tables.h"
@@ -529,10 +530,7 @@ class QueryRequest {
       Json& settings = body.add("sessionSettings", Json::object());
       for (const auto& [name, value] : session_.system->snapshot().settings()) settings.add(name, value);
     }
-    if (!parameters_.empty()) {
-      Json& list = body.add("parameters", Json::array());
-      for (const ExprPtr& parameter : parameters_) list.push(to_sql(*parameter));
-    }
+    if (session_.binding != nullptr) add_binding(body, *session_.binding, !parameters_.empty());
     return body;
   }
 
@@ -574,6 +572,13 @@ class QueryRequest {
   OpenQueryPtr open_ = std::make_shared<OpenQuery>();  // null once a task has it
 };
 
+SqlResult<Statement> parse_again(const Session& session, const Statement& statement, bool opens_parameters) {
+  if (session.binding == nullptr)
+    return parse_statement({statement.text, statement.start}, nullptr, session.engine().catalog().view_lookup());
+  HW_ASSIGN(BoundQuery query, parse_bound_query(session, statement.text, opens_parameters));
+  return std::move(query.statement);
+}
+
 SqlResult<void> run_request(Session& session, const Statement& statement, const Json& body, const ResultFormat& format,
                             const Exprs& parameters = {}) {
   const std::int64_t sequence = session.state->sequence;
@@ -582,27 +587,25 @@ SqlResult<void> run_request(Session& session, const Statement& statement, const 
   if (!statement.expands_views || session.state->sequence == sequence)
     return QueryRequest(session, statement, body, format, parameters).run();
   // A plain view may read its table's columns by other names now.
-  HW_ASSIGN(Statement present,
-            parse_statement({statement.text, statement.start}, nullptr, session.engine().catalog().view_lookup()));
+  HW_ASSIGN(Statement present, parse_again(session, statement, !parameters.empty()));
   set_session_zone(present, statement.query->session_zone);
   return QueryRequest(session, present, body, format, parameters).run();
 }
 
-// Of a forwarded query.
-SqlResult<Exprs> parameters_of(const Session& session, const Json& body) {
-  constexpr std::size_t bytes_per_character = 128;  // of a syntax tree, at worst
-  Exprs parameters;
-  for (const Json& item : body["parameters"].items()) {
-    const std::string& text = item.text();
-    const bool is_string = text.starts_with('\'') && text.find('\'', 1) == text.size() - 1;
-    if (const auto fits = session.memory->grow(sizeof(Expr) + text.size() * (is_string ? 2 : bytes_per_character));
-        !fits)
-      return rejected(fits.error());
-    HW_ASSIGN(parameters.emplace_back(), parse_expression(text));
+// The query of a client of PostgreSQL, from another server.
+SqlResult<void> run_forwarded_postgres(Session& session, const Json& body, const ResultFormat& format) {
+  HW_ASSIGN(const pg::Binding binding, read_binding(body));
+  session.binding = &binding;
+  HW_ASSIGN(BoundQuery query, parse_bound_query(session, body["sql"].text(), body.contains("opensParameters")));
+  set_session_zone(query.statement, body["sessionZone"].text());
+  if (body.contains("sessionSettings")) {
+    Properties settings;
+    for (const auto& [name, value] : body["sessionSettings"].members()) settings[name] = value.text();
+    HW_TRY(open_system_catalog(session, query.statement, settings));
   }
-  const auto is_no_constant = [](const Expr& it) { return it.kind == ExprKind::column || it.query != nullptr; };
-  if (!find_all(parameters, is_no_constant).empty()) return invalid("A parameter must be a constant.");
-  return parameters;
+  const SqlResult<void> result = run_request(session, query.statement, body, format, query.parameters);
+  if (!result) audit(session, query.statement, &result.error());
+  return result;
 }
 
 bool is_same_scan(const PullPlan& left, const PullPlan& right) {
@@ -650,30 +653,21 @@ void run_query(Backend& backend, const http::ExchangePtr& exchange) {
     return exchange->respond(
         generic_error(406, fmt::format("The Accept header must allow {} or {}.", json_type, delimited_type)));
   const SqlResult<Json> body = parse_body(request);
+  if (body && body->contains("parameterTypes") && request.path() == forwarded_pull_path) {
+    SqlResult<Session> session = Session::open(backend, exchange, *body);
+    if (!session) return exchange->respond(generic_error(session.error()));
+    if (const SqlResult<void> result = run_forwarded_postgres(*session, *body, *format); !result)
+      exchange->respond(statement_error(result.error(), (*body)["sql"].text()));
+    return;
+  }
   const auto texts = body ? statements_of(request, *body) : std::unexpected(body.error());
   if (!texts) return exchange->respond(generic_error(texts.error()));
   if (texts->size() != 1) return exchange->respond(generic_error(400, "Send exactly one SELECT or PRINT statement."));
   SqlResult<Session> session = Session::open(backend, exchange, *body);
   if (!session) return exchange->respond(generic_error(session.error()));
-  SqlResult<Statement> statement = session->parse(texts->front());
-  if (const std::string& zone = (*body)["sessionZone"].text();
-      statement && !zone.empty() && request.path() == forwarded_pull_path) {
-    if (!find_session_zone(zone))
-      return exchange->respond(generic_error(
-          400, "One of the SQL servers does not know the session's time zone. Install tzdata on every server."));
-    set_session_zone(*statement, zone);
-  }
-  SqlResult<void> result = statement ? SqlResult<void>() : std::unexpected(statement.error());
-  if (result && body->contains("sessionSettings") && request.path() == forwarded_pull_path) {
-    Properties settings;
-    for (const auto& [name, value] : (*body)["sessionSettings"].members()) settings[name] = value.text();
-    result = open_system_catalog(*session, *statement, settings);
-  }
-  if (result) {
-    const SqlResult<Exprs> parameters = parameters_of(*session, *body);
-    result = parameters ? run_request(*session, *statement, *body, *format, *parameters)
-                        : std::unexpected(parameters.error());
-  }
+  const SqlResult<Statement> statement = session->parse(texts->front());
+  const SqlResult<void> result =
+      statement ? run_request(*session, *statement, *body, *format) : std::unexpected(statement.error());
   if (result) return;
   if (statement) audit(*session, *statement, &result.error());
   exchange->respond(statement_error(result.error(), texts->front().text));

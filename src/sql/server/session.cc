@@ -6,6 +6,7 @@
 
 #include "common/foundation/base/whole_number.h"
 #include "common/http/server/json_body.h"
+#include "sql/pgwire/results.h"
 #include "sql/plan/event_time.h"
 #include "sql/runtime/query_properties.h"
 #include "sql/server/errors.h"
@@ -39,6 +40,18 @@ std::size_t memory_of(std::string_view statement, const Variables& variables) {
   for (const auto& [name, value] : variables) longest = std::max(longest, value.size());
   tokens += longest * static_cast<std::size_t>(std::ranges::count(statement, '$'));
   return 4 * statement.size() + bytes_per_token * std::min(tokens, max_statement_bytes / 2);
+}
+
+// It keeps the state whose texts it returns.
+ViewLookup views_of(const Session& session) {
+  return [&session, latest = LogStatePtr()](const std::string& name) mutable {
+    const Catalog& known = session.engine().catalog();
+    if (known.has_relation(name) || name.starts_with("PG_") || name.starts_with("INFORMATION_SCHEMA."))
+      return known.view_lookup()(name);
+    // Another server may have created it a moment ago.
+    if (!latest) latest = session.backend.commands.latest_state().value_or(session.state);
+    return (latest->sequence > session.state->sequence ? latest : session.state)->engine.catalog().view_lookup()(name);
+  };
 }
 
 ServerSettings with_owners(ServerSettings settings, Owners* owners) {
@@ -140,17 +153,19 @@ Properties Session::properties() const { return with_defaults(overrides, engine(
 
 SqlResult<Statement> Session::parse(const StatementText& text) const {
   HW_TRY(checked(memory->resize(memory_of(text.text, variables))));
-  const bool substitutes = allows_variables && is_enabled(properties(), "ksql.variable.substitution.enable");
-  LogStatePtr latest;
-  const auto find_view = [&](const std::string& name) {
-    const Catalog& known = engine().catalog();
-    if (known.has_relation(name) || name.starts_with("PG_") || name.starts_with("INFORMATION_SCHEMA."))
-      return known.view_lookup()(name);
-    // Another server may have created it a moment ago.
-    if (!latest) latest = backend.commands.latest_state().value_or(state);
-    return (latest->sequence > state->sequence ? latest : state)->engine.catalog().view_lookup()(name);
-  };
-  return parse_statement(text, substitutes ? &variables : nullptr, find_view);
+  const bool substitutes = is_enabled(properties(), "ksql.variable.substitution.enable");
+  return parse_statement(text, substitutes ? &variables : nullptr, views_of(*this));
+}
+
+pg::PgResult<pg::ParsedStatement> Session::parse_postgres(std::string_view text, pg::Parameters parameters) const {
+  std::size_t count = 0;
+  for (Lexer lexer(text, Spelling::postgres); lexer.next().kind != TokenKind::end;) ++count;
+  // A command has a second tree.
+  if (const auto fits = checked(memory->resize((4 * text.size()) + (2 * bytes_per_token * count))); !fits)
+    return std::unexpected(pg::error_in(text, fits.error()));
+  HW_ASSIGN(TokenList tokens, pg::read_tokens(text, count));
+  return pg::parse(std::move(tokens), *binding,
+                   {parameters, views_of(*this), [this](std::size_t bytes) { return checked(memory->grow(bytes)); }});
 }
 
 SqlResult<void> Session::append(Json& list, Json item) const {

@@ -1,6 +1,7 @@
 // One request's user, properties and variables, and the parts of the server that its statements use.
 #pragma once
 
+#include "sql/pgwire/parameters.h"
 #include "sql/runtime/answer_watch.h"
 #include "sql/runtime/capture_watch.h"
 #include "sql/runtime/command_log.h"
@@ -81,8 +82,8 @@ struct Session {
   std::shared_ptr<http::Reservation> memory = std::make_shared<http::Reservation>(exchange->request().reservation());
   // If set, a statement replaces what exists, whatever its text says. It is the query's id for an INSERT INTO.
   std::optional<std::string> replaced_query = {};
-  bool allows_variables = true;                          // otherwise ${name} in a string is data
   std::shared_ptr<const pg::SystemCatalog> system = {};  // see open_system_catalog()
+  const pg::Binding* binding = nullptr;                  // of a statement in PostgreSQL's dialect
   std::shared_ptr<ReadPoint> read_point =
       std::make_shared<ReadPoint>();  // a connection of the PostgreSQL port keeps one
   std::shared_ptr<OwnChanges> changes = std::make_shared<OwnChanges>();
@@ -103,6 +104,8 @@ struct Session {
   Properties properties() const;
   // Replaces the reservation of the previous statement.
   SqlResult<Statement> parse(const StatementText& text) const;
+  // The same in PostgreSQL's dialect, with `binding`.
+  pg::PgResult<pg::ParsedStatement> parse_postgres(std::string_view text, pg::Parameters parameters) const;
   // Adds an item to a list whose length depends on the catalog, if there is memory for it.
   SqlResult<void> append(Json& list, Json item) const;
   // The principal; empty without login.

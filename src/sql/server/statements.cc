@@ -161,17 +161,21 @@ SqlResult<Json> run_statement(Session& session, const Statement& statement) {
 }
 
 SqlResult<void> create_processing_log_stream(Session& session, const std::vector<StatementText>& texts) {
+  for (std::size_t i = 0; i < texts.size() && session.state->sequence < 0; ++i)
+    if (const SqlResult<Statement> parsed = session.parse(texts[i]))
+      HW_TRY(create_processing_log_stream(session, *parsed));
+  return {};
+}
+
+SqlResult<void> create_processing_log_stream(Session& session, const Statement& first) {
   Backend& backend = session.backend;
   const ProcessingLogSettings& log = backend.settings.processing_log;
   if (log.stream.empty() || session.state->sequence >= 0) return {};
-  const auto needs_it = [&](const StatementText& text) {
-    const SqlResult<Statement> parsed = session.parse(text);
-    if (!parsed) return false;
-    const Statement& statement = parsed->inner ? *parsed->inner : *parsed;
-    return is_command(parsed->kind) || (statement.kind == Kind::describe_source && statement.name == log.stream) ||
-           (statement.query && std::ranges::count(named_sources(*statement.query), log.stream, &Relation::name) > 0);
-  };
-  if (std::ranges::none_of(texts, needs_it) || !session.require_command_permission()) return {};
+  const Statement& inner = first.inner ? *first.inner : first;
+  const bool needs_it =
+      is_command(first.kind) || (inner.kind == Kind::describe_source && inner.name == log.stream) ||
+      (inner.query && std::ranges::count(named_sources(*inner.query), log.stream, &Relation::name) > 0);
+  if (!needs_it || !session.require_command_permission()) return {};
   HW_TRY(backend.processing_log.ensure_topic());
   const std::string text = processing_log_statement(log.stream, log.topic);
   HW_ASSIGN(const Statement statement, parse_statement({text}));

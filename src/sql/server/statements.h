@@ -13,6 +13,7 @@ SqlResult<Json> run_statement(Session& session, const Statement& statement);
 // Declares it if the command topic is empty and one of the statements stores something or names that stream. Until
 // then, the server creates no topic. Refresh the session first.
 SqlResult<void> create_processing_log_stream(Session& session, const std::vector<StatementText>& texts);
+SqlResult<void> create_processing_log_stream(Session& session, const Statement& statement);
 
 // commands.cc: statements that change the catalog. The first applies one to `engine` without any effect.
 SqlResult<Applied> validate_command(const Session& session, const Statement& statement, Engine& engine,

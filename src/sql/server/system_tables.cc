@@ -79,7 +79,7 @@ SqlResult<void> check_named_sources(Session& session, const Statement& statement
   if (session.system) std::erase_if(named, [&](const Relation& it) { return pg::names_system_table(it, defined()); });
   if (!std::ranges::all_of(named, [&](const Relation& it) { return defined().sources.contains(it.name); })) {
     HW_TRY(session.refresh());
-    HW_TRY(create_processing_log_stream(session, {{statement.text}}));
+    HW_TRY(create_processing_log_stream(session, statement));
   }
   if (!session.system) return session.rights().check_names(statement);
   for (const NameUse& input : statement.inputs)

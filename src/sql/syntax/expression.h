@@ -90,8 +90,9 @@ struct Expr {
   std::shared_ptr<const Query> query;
   std::int64_t calendar_days = 0;  // of an interval_literal: how much of it was written as days
   std::shared_ptr<OuterValue> outer = {};
-  std::string interval_text = {};  // of an interval_literal: as written, unless the planner has made it
-  std::string_view keyword = {};   // of a call in SQL's own syntax, if `text` is another name
+  std::string interval_text = {};    // of an interval_literal: as written, unless the planner has made it
+  std::string_view keyword = {};     // of a call in SQL's own syntax, if `text` is another name
+  std::string_view value_name = {};  // of a value from a client of PostgreSQL: the name of a column that has only it
 };
 
 ExprPtr make_expr(Expr node);
@@ -145,5 +146,8 @@ std::string did_you_mean(std::string_view name);
 
 // ASCII letters only.
 std::string upper_case(std::string_view text);
+// PostgreSQL folds names to lower case, and the engine to upper case. So a name whose letters all have one case gets
+// the other, in both directions.
+std::string swap_case(std::string_view name);
 
 }  // namespace highwater::sql

@@ -10,6 +10,7 @@
 #include <string_view>
 
 #include "sql/syntax/parser.h"
+#include "sql/syntax/postgres_dialect.h"
 #include "sql/syntax/token_cursor.h"
 
 namespace highwater::sql {
@@ -29,6 +30,7 @@ const DurationUnit* find_duration_unit(const Token& token);
 struct EnclosingQuery {
   std::function<std::shared_ptr<const Query>()> read_subquery;  // after the opening parenthesis
   std::uint32_t nesting = 0;
+  Clause clause = Clause::other;
 };
 
 // In a query, `call OVER name` is a plain call with that name as its qualifier, until the query substitutes the window.

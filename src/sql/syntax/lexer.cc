@@ -100,6 +100,13 @@ std::string upper_case(std::string_view text) {
   return result;
 }
 
+std::string swap_case(std::string_view name) {
+  const std::string lower = lower_case(name);
+  const std::string upper = upper_case(name);
+  if (name == lower) return upper;
+  return name == upper ? lower : std::string(name);
+}
+
 bool Token::is(std::string_view expected) const {
   if (text.size() != expected.size()) return false;
   for (std::size_t i = 0; i < text.size(); ++i) {
@@ -208,8 +215,7 @@ Token Lexer::number() {
     size = exponent;
     skip_digits();
   }
-  if (kind == TokenKind::integer && !is_postgres_ && is_letter(at(size)))
-    return take(TokenKind::word, end_of_word(size));
+  if (kind == TokenKind::integer && is_letter(at(size))) return take(TokenKind::word, end_of_word(size));
   return take(kind, size);
 }
 

@@ -25,9 +25,9 @@ enum class TokenKind : std::uint8_t {
   end,
 };
 
-// Backticks quote names in both.
+// In both, backticks quote names, and a name may begin with digits.
 enum class Spelling : std::uint8_t {
-  ksql,      // with variables. A name may have @, and may begin with digits
+  ksql,      // with variables. A name may have @
   postgres,  // with parameters, E'\n', $$text$$ and nested comments. A name may have $, and letters beyond ASCII
 };
 

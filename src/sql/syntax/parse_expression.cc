@@ -84,13 +84,16 @@ class ExpressionParser {
 
   ExprPtr predicate() {
     ExprPtr left = compared(matched());
-    for (Position at = in_.position(); in_.accept("IS"); at = in_.position()) {
-      const bool negated = in_.accept("NOT");
-      const ExprPtr test = null_test(left, at);
+    while (true) {
+      const Position at = in_.position();
+      const bool is_not_null = accept_spelled(in_, "NOTNULL", "IS NOT NULL");
+      const bool is_one_word = is_not_null || accept_spelled(in_, "ISNULL", "IS NULL");
+      if (!is_one_word && !in_.accept("IS")) return left;
+      const bool negated = is_one_word ? is_not_null : in_.accept("NOT");
+      const ExprPtr test = is_one_word ? node(ExprKind::is_null, at, {}, {left}) : null_test(left, at);
       if (!test) in_.unexpected();
       if (test) left = compared(negated ? node(ExprKind::logical_not, at, {}, {test}) : test);
     }
-    return left;
   }
 
   ExprPtr compared(const ExprPtr& left) {
@@ -123,18 +126,71 @@ class ExpressionParser {
     return finish(std::move(expr));
   }
 
+  // The operand stays, so that it is checked.
+  ExprPtr comparison_with_nothing(const ExprPtr& left, bool is_all, Position at) {
+    return node(
+        is_all ? ExprKind::logical_or : ExprKind::logical_and, at, {},
+        {node(ExprKind::boolean_literal, at, is_all ? "true" : "false"), node(ExprKind::is_null, at, {}, {left})});
+  }
+
+  // At ANY or ALL. A list within the list would make this search quadratic, so the engine computes that array.
+  bool at_quantified_list() const {
+    if (!in_.peek(2).is("ARRAY") || !in_.peek(3).is("[")) return false;
+    std::size_t after = 4;
+    for (int depth = 1; depth > 0 && in_.peek(after).kind != TokenKind::end && !in_.peek(after).is_any({"ANY", "ALL"});
+         ++after)
+      depth += int{in_.peek(after).is("[")} - int{in_.peek(after).is("]")};
+    return in_.peek(after - 1).is("]") && in_.peek(after).is(")");
+  }
+
+  // PostgreSQL's `= ANY (array)` and `<> ALL (array)` become IN and NOT IN, which look up keys. Takes nothing and
+  // returns null unless the array is a list or a constant.
+  ExprPtr array_as_list(const ExprPtr& left, bool is_all, Position at) {
+    TokenList& tokens = in_.tokens();
+    const std::size_t first = tokens.position() - 1;
+    const char* start = is_all ? "NOT IN (" : "IN (";
+    std::vector<ExprPtr> args;
+    if (at_quantified_list()) {
+      tokens.seek(first + 5);
+      in_.postgres()->spell(tokens, first, start);
+      args = listed();
+      if (!accept_spelled(in_, "]", "")) in_.unexpected("']'");
+    } else {
+      tokens.seek(first + 3);
+      std::optional<std::vector<ExprPtr>> elements = in_.postgres()->values().elements(in_);
+      if (!elements) {
+        tokens.seek(first + 1);
+        return nullptr;
+      }
+      args = std::move(*elements);
+      in_.postgres()->spell(tokens, first, !args.empty() ? start : is_all ? "<> ALL(ARRAY[]" : "= ANY(ARRAY[]", args);
+    }
+    in_.expect(")");
+    if (args.empty()) return comparison_with_nothing(left, is_all, at);
+    args.insert(args.begin(), left);
+    const ExprPtr test = node(ExprKind::in_list, at, {}, std::move(args));
+    return is_all ? node(ExprKind::logical_not, at, {}, {test}) : test;
+  }
+
+  std::vector<ExprPtr> listed() {
+    const std::uint32_t outer = std::exchange(listed_nesting_, query_.nesting + 1);
+    std::vector<ExprPtr> items = separated(&ExpressionParser::expression, ",");
+    listed_nesting_ = outer;
+    return items;
+  }
+
   // `x < ALL (...)` is `NOT x >= ANY (...)`.
   ExprPtr comparison(const ExprPtr& left, std::string_view op, Position at) {
     const bool is_all = in_.peek().is("ALL");
     const bool is_quantified = (is_all || in_.peek().is("ANY") || in_.peek().is("SOME")) && in_.peek(1).is("(");
-    // Drivers send an empty list without a type. The operand stays, so that it is checked.
+    // Drivers send an empty list without a type.
     if (is_quantified && in_.peek(2).is("ARRAY") && in_.peek(3).is("[") && in_.peek(4).is("]")) {
       in_.take();
       for (const char* token : {"(", "ARRAY", "[", "]", ")"}) in_.expect(token);
-      return node(
-          is_all ? ExprKind::logical_or : ExprKind::logical_and, at, {},
-          {node(ExprKind::boolean_literal, at, is_all ? "true" : "false"), node(ExprKind::is_null, at, {}, {left})});
+      return comparison_with_nothing(left, is_all, at);
     }
+    if (is_quantified && in_.postgres() != nullptr && op == (is_all ? "<>" : "="))
+      if (ExprPtr test = array_as_list(left, is_all, at)) return test;
     if (!is_quantified || !at_select(2))
       return node(ExprKind::comparison, at, op, {left, in_.peek().is("NOT") ? negation() : matched()});
     in_.take();
@@ -181,9 +237,8 @@ class ExpressionParser {
     if (in_.peek().is("ILIKE") && is_before_operand()) return like_in_any_case(left, at);
     // Without a parenthesis, it belongs to POSITION(a IN b).
     if ((query_.nesting == position_nesting_ && !in_.peek(1).is("(")) || !in_.accept("IN", "(")) return nullptr;
-    if (at_rows())
-      return finish({.kind = ExprKind::in_query, .args = {left}, .position = at, .query = query_.read_subquery()});
-    std::vector<ExprPtr> args = separated(&ExpressionParser::expression, ",");
+    if (at_rows()) return finish({.kind = ExprKind::in_query, .args = {left}, .position = at, .query = rows()});
+    std::vector<ExprPtr> args = listed();
     in_.expect(")");
     args.insert(args.begin(), left);
     return node(ExprKind::in_list, at, {}, std::move(args));
@@ -193,7 +248,15 @@ class ExpressionParser {
 
   // After the parenthesis of IN.
   bool at_rows() const {
-    return query_.read_subquery && (at_select() || (in_.peek().is("VALUES") && in_.peek(1).is("(")));
+    return query_.read_subquery &&
+           (at_select() || (in_.peek().is("VALUES") && in_.peek(1).is("(")) || at_doubled_subquery(in_));
+  }
+
+  std::shared_ptr<const Query> rows() {
+    const bool is_doubled = accept_spelled(in_, "(", "");
+    auto query = query_.read_subquery();
+    if (is_doubled) accept_spelled(in_, ")", "");
+    return query;
   }
 
   // After a word that could also be an alias.
@@ -201,14 +264,15 @@ class ExpressionParser {
     const Token& next = in_.peek(1);
     if (next.kind == TokenKind::word)
       return !is_reserved(upper_case(next.text)) || next.is("CAST") || next.is("CASE") || next.is("NULL");
-    return next.kind == TokenKind::string || next.kind == TokenKind::quoted_identifier || next.is("(");
+    return next.kind == TokenKind::string || next.kind == TokenKind::quoted_identifier ||
+           next.kind == TokenKind::parameter || next.is("(");
   }
 
   // The name tells ESCAPE '' from the default.
   ExprPtr like(std::vector<ExprPtr> args, Position at) {
     Expr expr{.kind = ExprKind::like, .args = std::move(args), .position = at};
     if (in_.accept("ESCAPE")) {
-      expr.text = in_.string();
+      expr.text = read_text(in_);
       expr.names = {"ESCAPE"};
     }
     return finish(std::move(expr));
@@ -222,9 +286,9 @@ class ExpressionParser {
   }
 
   ExprPtr similar(const ExprPtr& text, Position at) {
-    const std::string pattern = in_.string();
+    const std::string pattern = read_text(in_);
     const ExprPtr regex =
-        node(ExprKind::string_literal, at, similar_regex(pattern, in_.accept("ESCAPE") ? in_.string() : "\\"));
+        node(ExprKind::string_literal, at, similar_regex(pattern, in_.accept("ESCAPE") ? read_text(in_) : "\\"));
     return operator_call("SIMILAR", "REGEXP_LIKE", {text, regex}, at);
   }
 
@@ -340,13 +404,21 @@ class ExpressionParser {
 
   bool at_json_member() const {
     const Token& next = in_.peek(1);
-    const bool is_value = next.kind == TokenKind::string || next.kind == TokenKind::integer || next.is("(") ||
-                          next.is("-") || next.is("CAST") || next.is("NULL");
+    const bool is_value = next.kind == TokenKind::string || next.kind == TokenKind::integer ||
+                          next.kind == TokenKind::parameter || next.is("(") || next.is("-") || next.is("CAST") ||
+                          next.is("NULL");
     return in_.peek().is("->>") || (in_.peek().is("->") && is_value);
   }
 
   ExprPtr json_key() {
     const Position at = in_.position();
+    // Drivers write this cast, and the key must stay a literal.
+    if (in_.postgres() != nullptr && in_.peek().kind == TokenKind::string && in_.peek(1).is("::") &&
+        in_.peek(2).is("TEXT")) {
+      ExprPtr key = node(ExprKind::string_literal, at, in_.string());
+      for (const char* token : {"::", "TEXT"}) accept_spelled(in_, token, "");
+      return key;
+    }
     return in_.peek().is("-") && in_.peek(1).is_number() && in_.accept("-") ? number("-", at) : primary();
   }
 
@@ -375,8 +447,28 @@ class ExpressionParser {
   // The word may also be an alias.
   bool at_collation() const {
     const Token& name = in_.peek(1);
-    return in_.peek().is("COLLATE") && (name.kind == TokenKind::string || name.kind == TokenKind::quoted_identifier ||
-                                        (name.kind == TokenKind::word && name.text.contains('_')));
+    return in_.peek().is("COLLATE") &&
+           (name.kind == TokenKind::string || name.kind == TokenKind::quoted_identifier ||
+            (name.kind == TokenKind::word && (in_.postgres() != nullptr || name.text.contains('_'))));
+  }
+
+  // psql writes the default collation after its patterns, which must stay literals.
+  void skip_default_collation() {
+    TokenList& tokens = in_.tokens();
+    const std::size_t first = tokens.position();
+    if (in_.postgres() == nullptr || !tokens.accept("COLLATE")) return;
+    tokens.accept_all({"pg_catalog", "."});
+    if (!tokens.peek().is_name() || tokens.take().value() != "default") return tokens.seek(first);
+    in_.postgres()->spell(tokens, first, "");
+  }
+
+  ExprPtr string_literal(Position at) {
+    if (in_.postgres() != nullptr && in_.peek(1).is("::"))
+      if (ExprPtr constant = in_.postgres()->values().typed_string(in_, query_.nesting == listed_nesting_))
+        return constant;
+    ExprPtr literal = node(ExprKind::string_literal, at, in_.string());
+    skip_default_collation();
+    return literal;
   }
 
   ExprPtr postfix() {
@@ -429,11 +521,14 @@ class ExpressionParser {
   ExprPtr primary() {
     const Position at = in_.position();
     if (in_.peek().is_number()) return number("", at);
-    if (in_.peek().kind == TokenKind::string) return node(ExprKind::string_literal, at, in_.string());
+    if (in_.peek().kind == TokenKind::parameter)
+      return in_.postgres()->values().parameter(in_, query_.clause, query_.nesting == listed_nesting_);
+    skip_qualifiers(in_);
+    if (at_interval(in_)) return read_interval(in_);
+    if (in_.peek().kind == TokenKind::string) return string_literal(at);
     if (in_.accept("NULL")) return node(ExprKind::null_literal, at, {});
     if (in_.accept("TRUE")) return node(ExprKind::boolean_literal, at, "true");
     if (in_.accept("FALSE")) return node(ExprKind::boolean_literal, at, "false");
-    if (at_interval(in_)) return read_interval(in_);
     if (in_.peek(1).kind == TokenKind::string && at_time_type()) return typed_literal(at);
     if (at_instant_literal()) return instant_literal(at);
     if ((in_.peek(2).kind == TokenKind::word || in_.peek(2).kind == TokenKind::string) && in_.peek(3).is("FROM") &&
@@ -503,8 +598,9 @@ class ExpressionParser {
       for (const ExprPtr& column : find_all(row, is_hidden))
         in_.unsupported("In the row before IN, write the name of the source before " + column->text + ".",
                         column->position);
-      const ExprPtr rows = subquery({.position = at});
-      return in_.error() ? rows : make_row_membership(row, rows->query, at);
+      if (!lambda_variables_.empty()) return subquery({.position = at});
+      const std::shared_ptr<const Query> query = rows();
+      return in_.error() ? make_expr({}) : make_row_membership(row, query, at);
     }
     std::vector<ExprPtr> tests;
     do {
@@ -552,7 +648,8 @@ class ExpressionParser {
 
   ExprPtr typed_literal(Position at) {
     Expr expr{.kind = ExprKind::cast, .type = std::make_shared<TypeName>(read_type(in_)), .position = at};
-    expr.args.push_back(primary());
+    const Position text_at = in_.position();
+    expr.args.push_back(node(ExprKind::string_literal, text_at, in_.string()));
     return finish(std::move(expr));
   }
 
@@ -709,8 +806,10 @@ class ExpressionParser {
     const bool is_distinct = in_.peek().is("DISTINCT") && in_.accept("DISTINCT");
     const std::uint32_t outer_count =
         std::exchange(counted_nesting_, name == "COUNT" && is_distinct ? query_.nesting + 1 : 0);
+    skip_all(in_);
     std::vector<ExprPtr> args;
     for (bool more = !in_.accept("*") && !in_.peek().is(")"); more; more = in_.accept(",")) {
+      skip_qualifiers(in_);
       if (name == "MAKE_INTERVAL" && named_interval_field(args)) continue;
       const DurationUnit* unit = args.empty() ? find_duration_unit(in_.peek()) : nullptr;
       if (unit != nullptr && name == "TIMESTAMPDIFF" && in_.peek(1).is(",") &&
@@ -802,6 +901,7 @@ class ExpressionParser {
   std::vector<std::string> lambda_variables_;
   std::uint32_t position_nesting_ = 0;  // of the first argument of POSITION, while that is read
   std::uint32_t counted_nesting_ = 0;   // the same for COUNT(DISTINCT ...)
+  std::uint32_t listed_nesting_ = 0;    // and for the list of IN
 };
 
 }  // namespace

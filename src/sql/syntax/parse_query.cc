@@ -29,7 +29,7 @@ bool at_offset(const TokenCursor& in) {
   const bool has_count = next.is("(") && in.peek(2).kind != TokenKind::quoted_identifier &&
                          (in.peek(2).kind != TokenKind::word || is_reserved(upper_case(in.peek(2).text)));
   return in.peek().is("OFFSET") && (has_count || (next.kind >= TokenKind::string && next.kind <= TokenKind::floating) ||
-                                    next.is("CAST") || next.is("NULL") ||
+                                    next.kind == TokenKind::parameter || next.is("CAST") || next.is("NULL") ||
                                     (next.kind == TokenKind::word && in.peek(2).is("(") &&
                                      !is_reserved(upper_case(next.text)) && !next.is("USING")));
 }
@@ -68,6 +68,7 @@ std::vector<std::string> read_column_names(TokenCursor& in) {
 
 SelectItem read_select_item(TokenCursor& in, EnclosingQuery& query) {
   SelectItem item{.kind = SelectItem::Kind::all_columns, .position = in.position()};
+  skip_qualifiers(in);
   if (in.peek(1).is(".") && in.peek(2).is("*")) {
     item.qualifier = in.identifier();
     in.take();
@@ -348,6 +349,12 @@ class QueryParser {
   Query select(Windows& windows) {
     Query query{.from = {.position = in_.position()}};
     in_.expect("SELECT");
+    // EXISTS needs no column.
+    if (in_.tokens().behind(3).is("EXISTS") && in_.peek().is("FROM") && in_.postgres() != nullptr) {
+      in_.postgres()->spell(in_.tokens(), in_.tokens().position() - 1, "SELECT 1");
+      query.select.push_back({.expr = make_literal(ExprKind::integer_literal, "1"), .position = query.from.position});
+    }
+    skip_all(in_);
     query.is_distinct = in_.peek().is("DISTINCT") && in_.accept("DISTINCT");
     if (query.is_distinct && in_.peek().is("ON")) {
       in_.take();
@@ -355,9 +362,8 @@ class QueryParser {
       query.distinct_on = read_expressions();
       in_.expect(")");
     }
-    do {
+    for (bool more = query.select.empty(); more; more = in_.accept(","))
       query.select.push_back(read_select_item(in_, enclosing_));
-    } while (in_.accept(","));
     if (ends_without_from()) {
       constant_rows_ = {"a SELECT without FROM", query.from.position};
     } else {
@@ -451,7 +457,9 @@ class QueryParser {
     check_nesting(nesting_ + 1, in_.position());
     if (in_.error()) return std::make_shared<Query>();
     ++nesting_;
+    const Clause outer = std::exchange(enclosing_.clause, Clause::other);
     auto result = std::make_shared<Query>(query(false));
+    enclosing_.clause = outer;
     --nesting_;
     in_.expect(")");
     return result;
@@ -646,9 +654,12 @@ class QueryParser {
 
   Relation unaliased_relation() {
     // A function may read the sources before it anyway.
+    if (in_.peek(2).is(".")) accept_spelled(in_, "LATERAL", "");
     if (in_.peek().is("LATERAL") && in_.peek(1).kind == TokenKind::word && in_.peek(2).is("(") &&
         !is_reserved(upper_case(in_.peek(1).text)) && !in_.peek(1).is("TABLE"))
       in_.take();
+    skip_only(in_);
+    skip_qualifiers(in_);
     const Position at = in_.position();
     if (!in_.at_identifier() || !in_.peek(1).is("(") || in_.peek().is("LATERAL")) {
       const bool is_lateral = in_.peek(1).is("(") && in_.peek().is("LATERAL") && in_.accept("LATERAL");
@@ -801,7 +812,9 @@ class QueryParser {
 
   void read_clauses(Query& query, Windows& windows) {
     if (!in_.peek(2).is("AS") && in_.accept("WINDOW")) query.window = read_window(in_);
+    enclosing_.clause = Clause::where;
     if (in_.accept("WHERE")) query.where = as_condition(expression());
+    enclosing_.clause = Clause::other;
     if (in_.accept("GROUP", "BY")) query.group_by = read_groups();
     if (in_.accept("PARTITION", "BY")) query.partition_by = read_key_expressions();
     if (in_.accept("HAVING")) query.having = as_condition(expression());
@@ -894,6 +907,7 @@ void read_query(TokenCursor& in, QueryPlace place, const ViewLookup& views, Stat
 }
 
 QualifiedName read_qualified_name(TokenCursor& in) {
+  skip_qualifiers(in);
   QualifiedName result{.name = in.identifier()};
   for (int parts = 1; parts < 3 && in.peek().is("."); ++parts) {
     in.take();

@@ -117,6 +117,7 @@ Frame read_frame(TokenCursor& in) {
 }
 
 TypeName read_element_type(TokenCursor& in) {
+  skip_qualifiers(in);
   TypeName type{.position = in.position()};
   if (in.peek().is("DECIMAL") || in.peek().is("NUMERIC")) {
     in.take();
@@ -162,6 +163,13 @@ TypeName read_declared_type(TokenCursor& in) {
 
 std::string read_collation_name(TokenCursor& in) {
   if (in.peek().kind == TokenKind::string) return in.string();
+  if (in.postgres() != nullptr && in.peek().is_name()) {
+    const std::size_t first = in.tokens().position();
+    if (in.peek(1).is(".") && in.peek(2).is_name()) in.tokens().seek(first + 2);
+    const std::string name = in.take().value();
+    in.postgres()->spell(in.tokens(), first, quote_string(name));
+    return name;
+  }
   return in.peek().kind == TokenKind::word ? lower_case(in.take().text) : in.identifier();
 }
 
@@ -177,7 +185,8 @@ std::int64_t read_text_length(TokenCursor& in) {
 
 bool at_interval(const TokenCursor& in) {
   const TokenKind next = in.peek(1).kind;
-  return in.peek().is("INTERVAL") && (next == TokenKind::string || next == TokenKind::integer);
+  return (in.peek().is("INTERVAL") && (next == TokenKind::string || next == TokenKind::integer)) ||
+         at_interval_cast(in);
 }
 
 bool at_interval_field(const TokenCursor& in) {
@@ -186,9 +195,13 @@ bool at_interval_field(const TokenCursor& in) {
 }
 
 ExprPtr read_interval(TokenCursor& in) {
-  const Position at = in.take().position;
+  const Position at = in.position();
+  const bool is_cast = at_interval_cast(in);
+  if (!is_cast) in.take();
   const bool is_quoted = in.peek().kind == TokenKind::string;
   std::string text = is_quoted ? in.string() : std::string(in.take().text);
+  if (is_cast && in.accept("::", "INTERVAL"))
+    in.postgres()->spell(in.tokens(), in.tokens().position() - 3, "INTERVAL " + quote_string(text));
   TypeName type{.name = "INTERVAL"};
   const bool has_field = at_interval_field(in);
   const bool is_number = text.find_first_not_of(" +-.0123456789") == std::string::npos;

@@ -88,8 +88,19 @@ class StatementParser {
     return kind;
   }
 
+  void keep_case() {
+    if (in_.postgres() != nullptr) in_.postgres()->keep_case();
+  }
+
+  bool accept_connector() {
+    if (!in_.accept("CONNECTOR")) return false;
+    keep_case();
+    return true;
+  }
+
   void name() {
     out_.position = in_.position();
+    skip_qualifiers(in_);
     out_.name = in_.identifier();
   }
 
@@ -202,7 +213,7 @@ class StatementParser {
       return query(Kind::create_as_select);
     }
     connector_kind();
-    if (!out_.value.empty() && !out_.or_replace && in_.accept("CONNECTOR")) {
+    if (!out_.value.empty() && !out_.or_replace && accept_connector()) {
       new_name();
       properties();
       if (out_.properties.empty()) in_.unexpected();
@@ -324,7 +335,7 @@ class StatementParser {
       kind = Kind::drop_type;
     } else if (in_.accept("FUNCTION")) {
       kind = Kind::drop_function;
-    } else if (in_.accept("CONNECTOR")) {
+    } else if (accept_connector()) {
       kind = Kind::drop_connector;
     } else if (in_.accept("VIEW")) {
       kind = Kind::drop_view;
@@ -400,7 +411,7 @@ class StatementParser {
     if (!at_last_word()) {
       if (in_.accept("FUNCTION")) {
         kind = Kind::describe_function;
-      } else if (in_.accept("CONNECTOR")) {
+      } else if (accept_connector()) {
         kind = Kind::describe_connector;
       } else {
         extended(kind);  // older scripts put it before the name
@@ -451,6 +462,7 @@ class StatementParser {
   }
 
   Kind assertion() {
+    keep_case();
     out_.negated = in_.accept("NOT", "EXISTS");
     const bool topic = in_.accept("TOPIC");
     if (topic) {
@@ -505,17 +517,9 @@ SqlResult<std::string> as_plain_view(TokenCursor& in, std::string_view text) {
                      text.substr(query.begin, query.end - query.begin), columns, name, end);
 }
 
-}  // namespace
-
-SqlResult<Statement> parse_statement(const StatementText& source, const Variables* variables, const ViewLookup& views) {
-  HW_ASSIGN(const std::string text,
-            variables != nullptr ? substitute_variables(source, *variables) : std::string(source.text));
-  TokenCursor in(text, source.start);
-  if (accept_recursive_view(in)) {
-    HW_ASSIGN(const std::string plain, as_plain_view(in, text));
-    return parse_statement({.text = plain, .start = source.start}, nullptr, views);
-  }
-  Statement statement{.text = text, .start = source.start};
+SqlResult<Statement> read_statement(TokenCursor& in, Position start, const ViewLookup& views) {
+  const std::string_view text = in.tokens().statement();
+  Statement statement{.text = std::string(text), .start = start};
   StatementParser(in, statement, views).parse();
   in.accept(";");
   SqlResult<Statement> parsed = complete(in, std::move(statement));
@@ -526,6 +530,37 @@ SqlResult<Statement> parse_statement(const StatementText& source, const Variable
     error.text += '.';
   }
   return parsed;
+}
+
+}  // namespace
+
+SqlResult<Statement> parse_statement(const StatementText& source, const Variables* variables, const ViewLookup& views) {
+  HW_ASSIGN(const std::string text,
+            variables != nullptr ? substitute_variables(source, *variables) : std::string(source.text));
+  TokenCursor in(text, source.start);
+  if (!accept_recursive_view(in)) return read_statement(in, source.start, views);
+  HW_ASSIGN(const std::string plain, as_plain_view(in, text));
+  return parse_statement({.text = plain, .start = source.start}, nullptr, views);
+}
+
+SqlResult<ClientStatement> parse_statement(TokenList tokens, ClientValues& values, const ViewLookup& views) {
+  using enum StatementKind;
+  PostgresDialect dialect(values);
+  TokenCursor in(std::move(tokens), dialect);
+  if (accept_recursive_view(in)) {
+    HW_TRY(as_plain_view(in, in.tokens().statement()));
+  } else {
+    HW_ASSIGN(Statement statement, read_statement(in, {1, 1}, views));
+    if (statement.kind == select || statement.kind == insert_values || statement.kind == delete_rows)
+      return ClientStatement{std::move(statement)};
+  }
+  // Every server parses a command's text, so that text is what must be validated.
+  TokenPlaces places;
+  const std::string text = dialect.command_text(in.tokens(), places);
+  SqlResult<Statement> command = parse_statement({text}, nullptr, views);
+  if (command) return ClientStatement{std::move(*command), std::move(places)};
+  command.error().position = {};
+  return std::unexpected(command.error());
 }
 
 SqlResult<std::string> with_renamed_view(std::string_view script, const std::string& from, const std::string& schema,

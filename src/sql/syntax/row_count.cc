@@ -1,6 +1,7 @@
 // The number of rows in LIMIT and OFFSET. The tree holds a number, so the parser computes it.
 #include <algorithm>
 #include <functional>
+#include <utility>
 
 #include "common/foundation/base/text.h"
 #include "common/foundation/base/whole_number.h"
@@ -103,7 +104,9 @@ SqlResult<Count> count_of(const Expr& expr) {
 
 std::optional<std::int64_t> read_row_count(TokenCursor& in, EnclosingQuery& query) {
   const Position at = in.position();
+  const Clause outer = std::exchange(query.clause, Clause::row_count);
   const SqlResult<Count> count = count_of(*read_expression(in, &query));
+  query.clause = outer;
   if (!count) in.unsupported(count.error().text, count.error().position);
   const Count value = count.value_or(Count());
   if (value.value_or(0) < 0) in.fail("A number of rows cannot be negative.", at);

@@ -116,7 +116,7 @@ ImplicitName lasting_name_or(const ExprPtr& expr, std::string otherwise) {
   return name.lasts ? name : ImplicitName{std::move(otherwise)};
 }
 
-// The parser and the parameters of PostgreSQL's clients make calls of much else.
+// The parser and the values of a command make calls of much else.
 ImplicitName name_of_call(const Expr& call) {
   if (call.text == collate_function && !call.args.empty()) return implicit_name_of(call.args[0]);
   if (std::ranges::count(call.names, "CAST") > 0) return lasting_name_or(call.args[0], "VARCHAR");
@@ -130,6 +130,7 @@ ImplicitName name_of_call(const Expr& call) {
 ImplicitName implicit_name_of(const ExprPtr& expr) {
   using enum ExprKind;
   const ExprKind kind = expr->kind;
+  if (!expr->value_name.empty()) return {upper_case(expr->value_name)};
   if (is_over(*expr)) return implicit_name_of(split_over(*expr).call);
   if (kind == aggregate_call) return implicit_name_of(split_aggregate(expr).call);
   if (kind == call) return name_of_call(*expr);

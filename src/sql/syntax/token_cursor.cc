@@ -6,6 +6,7 @@
 #include "common/foundation/base/utf8.h"
 #include "common/foundation/base/whole_number.h"
 #include "sql/syntax/parser.h"
+#include "sql/syntax/postgres_dialect.h"
 #include "sql/syntax/unsupported.h"
 
 namespace highwater::sql {
@@ -37,46 +38,52 @@ constexpr std::pair<std::string_view, std::string_view> unsupported_words[] = {
     {"WATERMARK", " To declare the event time, write WITH (TIMESTAMP='column')."}};
 
 // For syntax that other SQL dialects have, and for quotes from a word processor.
-std::string_view dialect_hint(const Token* previous, const Token& token) {
+std::string_view dialect_hint(const Token& previous, const Token& token) {
   for (const auto& [word, hint] : unsupported_words)
-    if (token.is(word) || (previous != nullptr && previous->is(word))) return hint;
+    if (token.is(word) || previous.is(word)) return hint;
   for (const std::string_view quote : {"\u2018", "\u2019", "\u201c", "\u201d"})
     if (token.text.starts_with(quote)) return " Replace typographic quotes with straight ones (').";
   return {};
 }
 
-}  // namespace
-
-TokenCursor::TokenCursor(std::string_view text, Position start) : text_(text) {
-  const bool too_long = text.size() > max_statement_bytes;
-  Lexer lexer(too_long ? std::string_view() : text, start);
+TokenList tokens_of(std::string_view text, Position start) {
+  std::vector<Token> tokens;
+  Lexer lexer(text, start);
   do {
-    tokens_.push_back(lexer.next());
-  } while (tokens_.back().kind != TokenKind::end);
-  if (too_long) fail("The statement is longer than " + std::to_string(max_statement_bytes) + " bytes.", start);
+    tokens.push_back(lexer.next());
+  } while (tokens.back().kind != TokenKind::end);
+  return {text, std::move(tokens)};
 }
 
-const Token& TokenCursor::peek(std::size_t ahead) const { return tokens_[std::min(next_ + ahead, tokens_.size() - 1)]; }
+}  // namespace
+
+TokenCursor::TokenCursor(std::string_view text, Position start)
+    : tokens_(tokens_of(text.size() > max_statement_bytes ? std::string_view() : text, start)) {
+  if (text.size() > max_statement_bytes)
+    fail("The statement is longer than " + std::to_string(max_statement_bytes) + " bytes.", start);
+}
+
+TokenCursor::TokenCursor(TokenList tokens, PostgresDialect& dialect)
+    : tokens_(without_operator_schemas(std::move(tokens))), postgres_(&dialect) {}
 
 const Token& TokenCursor::take() {
-  const Token& token = peek();
-  if (token.kind != TokenKind::end) ++next_;
   tried_.clear();
-  return token;
+  return tokens_.take();
 }
 
 std::size_t TokenCursor::offset() const {
-  return peek().kind == TokenKind::end ? text_.size() : static_cast<std::size_t>(peek().text.data() - text_.data());
+  return tokens_.at_end() ? tokens_.statement().size() : peek().offset_in(tokens_.statement());
 }
 
 std::size_t TokenCursor::end_offset() const {
-  if (next_ == 0) return 0;
-  const std::string_view last = tokens_[next_ - 1].text;
-  return static_cast<std::size_t>(last.data() - text_.data()) + last.size();
+  if (tokens_.position() == 0) return 0;
+  return tokens_.behind().offset_in(tokens_.statement()) + tokens_.behind().text.size();
 }
 
 void TokenCursor::place_at(Position position) {
-  for (Token& token : tokens_) token.position = position;
+  std::vector<Token> placed(tokens_.all().begin(), tokens_.all().end());
+  for (Token& token : placed) token.position = position;
+  tokens_ = {tokens_.statement(), std::move(placed)};
 }
 
 bool TokenCursor::accept(std::string_view expected) {
@@ -104,7 +111,8 @@ void TokenCursor::expect_end() {
 
 bool TokenCursor::at_identifier() const {
   if (peek().kind == TokenKind::quoted_identifier) return peek().text.size() > 2;
-  return peek().kind == TokenKind::word && !is_reserved(upper_case(peek().text));
+  return peek().kind == TokenKind::word &&
+         (!is_reserved(upper_case(peek().text)) || (postgres_ != nullptr && takes_any_word(tokens_)));
 }
 
 std::string TokenCursor::identifier() {
@@ -112,6 +120,7 @@ std::string TokenCursor::identifier() {
     unexpected(peek().kind == TokenKind::word ? "a name (a reserved word needs backticks)" : "a name");
   }
   const Token& token = take();
+  if (postgres_ != nullptr && !error_) return postgres_->name_of_last(tokens_);
   return token.kind == TokenKind::word ? upper_case(token.text) : token.unquoted();
 }
 
@@ -129,18 +138,18 @@ std::int64_t TokenCursor::integer() {
 
 std::string TokenCursor::hint() const {
   // What a client sends that has read a file in the wrong encoding.
-  if (tokens_.front().text == "\u00ef" ||
-      std::ranges::any_of(tokens_, [](const Token& it) { return it.is({"\0", 1}); }))
+  if (tokens_.all().front().text == "\u00ef" ||
+      std::ranges::any_of(tokens_.all(), [](const Token& it) { return it.is({"\0", 1}); }))
     return " The text looks like UTF-16 or a byte order mark that was read in another encoding. Save it as plain "
            "UTF-8.";
-  const std::string_view dialect = dialect_hint(next_ == 0 ? nullptr : &tokens_[next_ - 1], peek());
+  const std::string_view dialect = dialect_hint(tokens_.behind(), peek());
   if (!dialect.empty()) return std::string(dialect);
   std::string text = keyword_hint(peek(), tried_);
-  if (!text.empty() || next_ == 0 || is_reserved(upper_case(tokens_[next_ - 1].text))) return text;
+  if (!text.empty() || is_reserved(upper_case(tokens_.behind().text))) return text;
   // A misspelled clause is read as an alias, so the error appears one token later.
   static constexpr std::string_view clauses[] = {"FROM",      "WHERE", "GROUP", "WINDOW",
                                                  "PARTITION", "EMIT",  "JOIN",  "LIMIT"};
-  return keyword_hint(tokens_[next_ - 1], clauses);
+  return keyword_hint(tokens_.behind(), clauses);
 }
 
 void TokenCursor::unexpected(std::string_view wanted) {
@@ -150,7 +159,7 @@ void TokenCursor::unexpected(std::string_view wanted) {
     fail(token.text[0] == '/' ? "This comment is never closed." : "This quote is never closed.", token.position);
     return;
   }
-  if (std::optional<Error> named = find_unsupported(tokens_, next_))
+  if (std::optional<Error> named = find_unsupported(tokens_.all(), tokens_.position()))
     return unsupported(std::move(named->text), named->position);
   std::string text = "Syntax error: expected " + std::string(wanted);
   for (std::size_t i = 0; wanted.empty() && i < tried_.size(); ++i) {
@@ -160,21 +169,21 @@ void TokenCursor::unexpected(std::string_view wanted) {
   if (token.kind == TokenKind::end) return fail(text + ", but the statement ends." + hint(), token.position);
   const std::string quote = ", but found '" + printable(token.text.substr(0, max_shown_bytes)) + "'." + hint();
   error_ = Error{ErrorKind::syntax, text + quote, token.position, quote.size()};
-  next_ = tokens_.size() - 1;
+  tokens_.seek_end();
 }
 
 void TokenCursor::unsupported(std::string text, Position where) {
   if (!error_)
     error_ =
         Error{.kind = ErrorKind::syntax, .text = std::move(text), .position = where, .cause = ErrorCause::unsupported};
-  next_ = tokens_.size() - 1;
+  tokens_.seek_end();
 }
 
 void TokenCursor::fail(std::string text, Position where, ErrorKind kind) { fail(Error{kind, std::move(text), where}); }
 
 void TokenCursor::fail(Error error) {
   if (!error_) error_ = std::move(error);
-  next_ = tokens_.size() - 1;
+  tokens_.seek_end();
 }
 
 }  // namespace highwater::sql

@@ -9,15 +9,24 @@
 #include <string_view>
 #include <vector>
 
-#include "sql/syntax/lexer.h"
+#include "sql/syntax/token_list.h"
 
 namespace highwater::sql {
+
+class PostgresDialect;
 
 class TokenCursor {
  public:
   explicit TokenCursor(std::string_view text, Position start = {1, 1});
+  TokenCursor(TokenList tokens, PostgresDialect& dialect);
 
-  const Token& peek(std::size_t ahead = 0) const;
+  // Null in ksqlDB's dialect.
+  PostgresDialect* postgres() const { return postgres_; }
+  // What is taken from the list itself is never listed in an error.
+  TokenList& tokens() { return tokens_; }
+  const TokenList& tokens() const { return tokens_; }
+
+  const Token& peek(std::size_t ahead = 0) const { return tokens_.peek(ahead); }
   Position position() const { return peek().position; }
   const Token& take();
   // In the text: where the next token begins, and where the last one that was taken ends.
@@ -48,9 +57,8 @@ class TokenCursor {
  private:
   std::string hint() const;
 
-  std::string_view text_;
-  std::vector<Token> tokens_;
-  std::size_t next_ = 0;
+  TokenList tokens_;
+  PostgresDialect* postgres_ = nullptr;
   std::vector<std::string_view> tried_;
   std::optional<Error> error_;
 };

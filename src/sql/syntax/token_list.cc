@@ -5,11 +5,10 @@
 namespace highwater::sql {
 
 SqlResult<TokenList> TokenList::read(std::string_view statement, std::size_t max_tokens) {
-  TokenList all;
-  all.statement_ = statement;
-  for (Lexer lexer(statement, Spelling::postgres); all.tokens_.size() <= max_tokens;) {
-    const Token& token = all.tokens_.emplace_back(lexer.next());
-    if (token.kind == TokenKind::end) return all;
+  std::vector<Token> all;
+  for (Lexer lexer(statement, Spelling::postgres); all.size() <= max_tokens;) {
+    const Token& token = all.emplace_back(lexer.next());
+    if (token.kind == TokenKind::end) return TokenList(statement, std::move(all));
     if (token.kind == TokenKind::unterminated)
       return std::unexpected(
           Error{ErrorKind::syntax, "This quote, comment or parameter is malformed or never closed.", token.position});

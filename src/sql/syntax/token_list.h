@@ -1,10 +1,12 @@
-// The tokens of a statement in PostgreSQL's dialect and a position among them, for the statements of a session and for
-// names, which have no syntax tree.
+// The tokens of a statement and a position among them. The parser reads them through a TokenCursor; the statements of
+// a PostgreSQL session, which have no syntax tree, are read directly.
 #pragma once
 
 #include <cstddef>
 #include <initializer_list>
+#include <span>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "sql/syntax/lexer.h"
@@ -13,12 +15,19 @@ namespace highwater::sql {
 
 class TokenList {
  public:
-  // The error of a malformed token has its position. One for too many is ErrorKind::too_large.
+  // The last token is the end.
+  TokenList(std::string_view statement, std::vector<Token> tokens)
+      : statement_(statement), tokens_(std::move(tokens)) {}
+  // Reads PostgreSQL's spelling. The error of a malformed token has its position. One for too many is
+  // ErrorKind::too_large.
   static SqlResult<TokenList> read(std::string_view statement, std::size_t max_tokens);
 
   std::string_view statement() const { return statement_; }
   std::size_t size() const { return tokens_.size() - 1; }
   const Token& peek(std::size_t ahead = 0) const;
+  // 1 for the token that was taken last. Before the first token, it returns the end.
+  const Token& behind(std::size_t count = 1) const { return tokens_[count <= next_ ? next_ - count : size()]; }
+  std::span<const Token> all() const { return tokens_; }
   const Token& take() { return at_end() ? peek() : tokens_[next_++]; }
   bool accept(std::string_view expected) { return accept_all({expected}); }
   // Takes all or none.
@@ -30,7 +39,7 @@ class TokenList {
 
  private:
   std::string_view statement_;
-  std::vector<Token> tokens_;  // the last one is the end
+  std::vector<Token> tokens_;
   std::size_t next_ = 0;
 };
 

@@ -106,13 +106,6 @@ void append_client_json(std::string& out, const Value& value, const Type& type) 
 
 }  // namespace
 
-std::string swap_case(std::string_view name) {
-  const std::string lower = lower_case(name);
-  const std::string upper = upper_case(name);
-  if (name == lower) return upper;
-  return name == upper ? lower : std::string(name);
-}
-
 void append_postgres_output(std::string& out, const Value& value, const Type& type) {
   if (type.is(TypeKind::boolean)) {
     out += value.as_bool() ? 't' : 'f';

@@ -4,13 +4,10 @@
 #include <string>
 #include <string_view>
 
+#include "sql/syntax/expression.h"  // IWYU pragma: export
 #include "sql/types/postgres_time.h"
 
 namespace highwater::sql {
-
-// PostgreSQL folds names to lower case, and the engine to upper case. So a name whose letters all have one case gets
-// the other, in both directions.
-std::string swap_case(std::string_view name);
 
 // A map, a struct, or an array of nested values.
 inline bool is_postgres_json(const Type& type) {

@@ -1,5 +1,7 @@
 #include "common/foundation/base/utf8.h"
 
+#include <algorithm>
+
 #include "common/foundation/base/check.h"
 
 namespace highwater {
@@ -60,6 +62,10 @@ std::string printable(std::string_view text) {
     text.remove_prefix(size);
   }
   return result;
+}
+
+std::size_t count_characters(std::string_view text) {
+  return static_cast<std::size_t>(std::ranges::count_if(text, [](char c) { return (c & 0xC0) != 0x80; }));
 }
 
 void append_utf8(std::string& out, std::uint32_t point) {

@@ -18,6 +18,8 @@ struct CodePoint {
 std::optional<CodePoint> first_code_point(std::string_view text);
 
 bool is_utf8(std::string_view text);
+// Of valid text.
+std::size_t count_characters(std::string_view text);
 
 // `point` is at most U+10FFFF and no surrogate.
 void append_utf8(std::string& out, std::uint32_t point);

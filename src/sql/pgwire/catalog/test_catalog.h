@@ -10,10 +10,10 @@
 #include <vector>
 
 #include "sql/pgwire/catalog/system_catalog.h"
+#include "sql/pgwire/parameters.h"
+#include "sql/pgwire/results.h"
 #include "sql/pgwire/settings.h"
-#include "sql/pgwire/translate.h"
 #include "sql/pull/pull_tree.h"
-#include "sql/syntax/parser.h"
 
 namespace highwater::sql::pg {
 
@@ -21,11 +21,9 @@ class TestCatalog final : public PullHost {
  public:
   PgResult<void> run(std::string_view text) {
     HW_ASSIGN(TokenList tokens, read_tokens(text, max_tokens));
-    const Oid types[] = {oids::text, oids::int4};
-    const Parameter values[] = {{"1"}, {"2"}};
-    HW_ASSIGN(const Translation translation, translate(std::move(tokens), types, values));
-    const SqlResult<void> result = run_translated(translation.text);
-    return result ? PgResult<void>() : std::unexpected(translation.error_of(result.error()));
+    HW_ASSIGN(const ParsedStatement parsed, parse(std::move(tokens), {{oids::text, oids::int4}, {{"1"}, {"2"}}}));
+    const SqlResult<void> result = run_parsed(parsed.statement);
+    return result ? PgResult<void>() : std::unexpected(error_in(text, result.error(), parsed.places));
   }
 
   SqlResult<void> read(std::size_t scan, const RowVisitor& visit) override {
@@ -42,8 +40,7 @@ class TestCatalog final : public PullHost {
   std::vector<Row> rows;
 
  private:
-  SqlResult<void> run_translated(const std::string& text) {
-    HW_ASSIGN(const Statement statement, parse_statement({text}));
+  SqlResult<void> run_parsed(const Statement& statement) {
     if (statement.kind != StatementKind::select || statement.query->emit != Emit::none)
       return invalid("No pull query.");
     Query query = *statement.query;
@@ -51,7 +48,7 @@ class TestCatalog final : public PullHost {
     system_ = std::make_unique<SystemCatalog>(query, snapshot);
     catalog_ = system_->catalog_for(query, {});
     HW_ASSIGN(tree_, plan_pull_tree(query, catalog_, {}));
-    columns = result_columns(query, tree_.columns, {});
+    columns = result_columns(query, tree_.columns);
     rows.clear();
     PullState state(*this, max_steps, 8 << 20);
     tree_.rows(state, [&](RowView row) {
