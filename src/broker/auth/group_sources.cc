@@ -79,7 +79,7 @@ Result<void> GroupSources::add_listener(const Properties& config, const std::str
   Listener& listener = listeners_[name] = {.checks_passwords = directory != nullptr};
   if (directory == nullptr) {
     const auto logins = keys.find(sasl::ldap_group_logins_key);
-    if (!has_authorizer_ || logins == keys.end() || sasl::trimmed(logins->second).empty()) return {};
+    if (!has_authorizer_ || logins == keys.end() || trimmed(logins->second).empty()) return {};
     HW_ASSIGN(directory, LdapDirectory::create(keys, log_));
   }
   const bool reads_groups = has_authorizer_ && directory->settings().groups;

@@ -63,8 +63,7 @@ struct Attempt {
       return session.search({domain, 2, fmt::format("({}={})", attribute, sasl::ldap_escaped(value)), {"1.1"}, 2});
     };
     auto bound = find("userPrincipalName", name);
-    if (bound && bound->empty() &&
-        sasl::lower_case(domain) == sasl::lower_case(sasl::ldap_domain_dn(settings.upn_domain)))
+    if (bound && bound->empty() && lower_case(domain) == lower_case(sasl::ldap_domain_dn(settings.upn_domain)))
       bound = find("sAMAccountName", credentials.user);
     HW_ASSIGN(const io::LdapEntry entry, only_entry(std::move(bound)));
     const std::string terms = fmt::format("(distinguishedName={}){}", sasl::ldap_escaped(entry.dn), settings.filter);

@@ -105,7 +105,7 @@ AuthenticatorResult oauth_authenticator(const SaslSettings& settings, const Logg
   for (const auto& [claim, is_set] :
        {std::pair{"issuer", !rules.issuer.empty()}, std::pair{"audience", !rules.audiences.empty()}}) {
     if (is_set) continue;
-    if (sasl::lower_case(settings.text(fmt::format("sasl.oauthbearer.allow.unverified.{}", claim))) != "true")
+    if (lower_case(settings.text(fmt::format("sasl.oauthbearer.allow.unverified.{}", claim))) != "true")
       return failure(fmt::format(
           "OAUTHBEARER needs sasl.oauthbearer.expected.{0}; without it, a token that was issued for another "
           "service might be accepted. To allow that, set sasl.oauthbearer.allow.unverified.{0}=true",

@@ -21,7 +21,7 @@ AuthenticatorResult create_authenticator(const SaslSettings& settings, const Pro
 
 Result<std::shared_ptr<const SaslListener>> SaslListener::create(const Properties& values, std::string_view listener,
                                                                  const Logger& log) {
-  std::string key = "listener.name." + sasl::lower_case(listener) + ".sasl.enabled.mechanisms";
+  std::string key = "listener.name." + lower_case(listener) + ".sasl.enabled.mechanisms";
   if (!values.contains(key)) key = "sasl.enabled.mechanisms";
   const bool is_set = values.contains(key);
   const Logger listener_log = log.named("kafka.security.Sasl", "[Listener " + std::string(listener) + "] ");

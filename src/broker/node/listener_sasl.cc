@@ -19,7 +19,7 @@ bool reaches_listener(std::string_view prefix, std::string_view key, const SaslL
   if (!prefix.empty() && !sasl::consume(prefix, listener_prefix(listener.first))) return false;
   if (prefix.empty()) return key != "sasl.jaas.config";
   prefix.remove_suffix(1);
-  return prefix == sasl::lower_case(prefix) &&
+  return prefix == lower_case(prefix) &&
          (listener.second == nullptr || listener.second->find(sasl::upper_case(prefix)) != nullptr);
 }
 

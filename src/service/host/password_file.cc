@@ -95,7 +95,7 @@ std::optional<PasswordFileSettings> PasswordFileSettings::read(Settings& setting
   const bool has_cluster_login = security_protocol(cluster).contains("sasl");
   constexpr std::string_view method_key = "authentication.method", extension_key = "rest.extension.classes";
   const auto peek = [&](std::string_view key) {
-    return settings.all().contains(key) ? sasl::trimmed(settings.all().find(key)->second) : "";
+    return settings.all().contains(key) ? trimmed(settings.all().find(key)->second) : "";
   };
   std::string_view key = "highwater.login.password.file";
   Result<PasswordFileSettings> found = PasswordFileSettings{settings.text(key)};
@@ -138,7 +138,7 @@ Result<PasswordFile::Account> PasswordFile::Account::parse(std::string_view valu
   };
   Account account{.has_role =
                       settings.roles.empty() || std::ranges::any_of(http::split_list(value.substr(comma)), is_wanted)};
-  std::string_view text = is_jetty ? sasl::trimmed(value.substr(0, comma)) : value;
+  std::string_view text = is_jetty ? trimmed(value.substr(0, comma)) : value;
   if (is_jetty && sasl::consume(text, "OBF:")) {
     account.secret = deobfuscate(text).value_or("");
   } else if (is_jetty && sasl::consume(text, "MD5:")) {

@@ -40,13 +40,6 @@ using messages::ConsumerGroupDescribeResponse;
 using messages::DescribeGroupsResponse;
 using messages::ListGroupsResponse;
 
-std::string_view trimmed(std::string_view text) {
-  const auto is_space = [](char c) { return static_cast<unsigned char>(c) <= ' '; };
-  while (!text.empty() && is_space(text.front())) text.remove_prefix(1);
-  while (!text.empty() && is_space(text.back())) text.remove_suffix(1);
-  return text;
-}
-
 bool passes(std::string_view value, std::span<const std::string> filter) {
   if (filter.empty()) return true;
   return std::ranges::find(filter, lower_case(value)) != filter.end();

@@ -50,7 +50,7 @@ Result<void> check_provider_keys(const Properties& bearer, bool inherits) {
 }
 
 Properties as_sasl_keys(const Properties& bearer, Properties values, std::string_view listener) {
-  const std::string prefix = listener.empty() ? "" : "listener.name." + sasl::lower_case(listener) + ".oauthbearer.";
+  const std::string prefix = listener.empty() ? "" : "listener.name." + lower_case(listener) + ".oauthbearer.";
   for (const auto& [key, sasl_key] : provider_keys)
     if (const auto found = bearer.find(key); found != bearer.end()) values[prefix + sasl_key] = found->second;
   return values;
@@ -132,7 +132,7 @@ Properties bearer_settings(const Properties& values, std::string_view prefix) {
   Properties bearer;
   for (const auto& [name, value] : values)
     if (std::string_view key = name; sasl::consume(key, prefix) && is_bearer_setting(key))
-      if (const std::string_view text = sasl::trimmed(value); !text.empty()) bearer.emplace(key, text);
+      if (const std::string_view text = trimmed(value); !text.empty()) bearer.emplace(key, text);
   return bearer;
 }
 

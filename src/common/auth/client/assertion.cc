@@ -105,7 +105,7 @@ Result<AssertionSource> AssertionSource::read(const SaslSettings& settings) {
     return failure(fmt::format("an OAuth client assertion needs {} or {}", finished_key, signing_key));
   source.passphrase_ = settings.text(passphrase_key);
   source.template_file_ = settings.text(template_key);
-  const std::string algorithm = sasl::lower_case(settings.text(algorithm_key, "RS256"));
+  const std::string algorithm = lower_case(settings.text(algorithm_key, "RS256"));
   if (algorithm != "rs256" && algorithm != "es256") return key_failure(algorithm_key, "it must be RS256 or ES256");
   source.algorithm_ = algorithm == "rs256" ? "RS256" : "ES256";
   for (const char* name : {"aud", "iss", "sub"})
@@ -113,7 +113,7 @@ Result<AssertionSource> AssertionSource::read(const SaslSettings& settings) {
       source.claims_.emplace(name, std::move(value));
   source.expiry_seconds_ = static_cast<std::int64_t>(settings.number(claim_key("exp.seconds")));
   source.backdating_seconds_ = static_cast<std::int64_t>(settings.number(claim_key("nbf.seconds")));
-  source.has_id_ = sasl::lower_case(settings.text(claim_key("jti.include"))) == "true";
+  source.has_id_ = lower_case(settings.text(claim_key("jti.include"))) == "true";
   if (const auto trial = source.create({}); !trial) return std::unexpected(trial.error());
   return source;
 }
@@ -132,7 +132,7 @@ Result<std::string> AssertionSource::read_finished() const {
   if (!content) return key_failure(finished_key, content.error().text);
   std::string_view value = *content;
   sasl::consume(value, "\xEF\xBB\xBF");  // a byte order mark
-  value = sasl::trimmed(value);
+  value = trimmed(value);
   if (!sasl::is_bearer_token(value) || std::ranges::count(value, '.') != 2)
     return key_failure(finished_key, file_ + " does not hold a JWT");
   return std::string(value);

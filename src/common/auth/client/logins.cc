@@ -45,7 +45,7 @@ LoginResult node_login(const Properties& values, std::string_view listener, std:
   const std::string key(mechanism_key);
   const auto name = values.find(key);
   const bool is_set = name != values.end();
-  const auto mechanism = sasl::parse_mechanism(is_set ? sasl::trimmed(name->second) : "GSSAPI");
+  const auto mechanism = sasl::parse_mechanism(is_set ? trimmed(name->second) : "GSSAPI");
   if (!mechanism) return failure(key + ": " + mechanism.error().text);
   const auto settings = SaslSettings::read(values, listener, *mechanism);
   if (!settings)

@@ -50,7 +50,7 @@ std::string msk_iam_message(std::string_view host, const object_store::Credentia
                             const MskSigning& signing) {
   Json message = Json::object({{"version", msk_version}, {"host", host}, {"user-agent", msk_user_agent}});
   for (const auto& [name, value] : signed_connect_query(host, credentials, signing))
-    message.set(sasl::lower_case(name), value);
+    message.set(lower_case(name), value);
   return message.dump();
 }
 

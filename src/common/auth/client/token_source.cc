@@ -57,7 +57,7 @@ Result<void> add_client_secret(const SaslSettings& settings, io::HttpRequest& re
         "the token endpoint needs sasl.oauthbearer.client.credentials.client.id and .client.secret, the JAAS options "
         "clientId and clientSecret, or an assertion (sasl.oauthbearer.assertion.file or .claim.iss)");
   }
-  if (sasl::lower_case(settings.text("sasl.oauthbearer.header.urlencode")) == "true") {
+  if (lower_case(settings.text("sasl.oauthbearer.header.urlencode")) == "true") {
     id = form_encoded(id);
     secret = form_encoded(secret);
   }
@@ -143,7 +143,7 @@ Result<sasl::AccessToken, TokenSource::Error> TokenSource::request(WallTime now,
   const auto response = fetch(now, cancelled);
   if (!response) return std::unexpected(response.error());
   if (!endpoint_.file.empty()) {
-    const std::string_view value = sasl::trimmed(response->body);
+    const std::string_view value = trimmed(response->body);
     if (sasl::is_bearer_token(value)) return sasl::AccessToken{std::string(value)};
     return std::unexpected(Error{endpoint_.key + ": " + endpoint_.file + " does not hold a token"});
   }

@@ -34,13 +34,13 @@ constexpr std::array<BuiltIn, 3> built_in = {{{"file", "FileConfigProvider", "al
 std::optional<std::string_view> declared(const Properties& declarations, std::string_view key) {
   const auto found = declarations.find(key);
   if (found == declarations.end()) return std::nullopt;
-  return sasl::trimmed(found->second);
+  return trimmed(found->second);
 }
 
 std::vector<std::string> items_of(std::string_view list) {
   std::vector<std::string> items;
   for (const std::string_view part : sasl::split(list, ','))
-    if (const std::string_view item = sasl::trimmed(part); !item.empty()) items.emplace_back(item);
+    if (const std::string_view item = trimmed(part); !item.empty()) items.emplace_back(item);
   return items;
 }
 

@@ -15,7 +15,7 @@ Result<KerberosSettings> read_kerberos_settings(const SaslSettings& settings) {
   if (entry.option("principal") != "*") login.principal = entry.option("principal");
   if (entry.is_enabled("useTicketCache")) login.ticket_cache = entry.option("ticketCache");
   if (entry.is_enabled("useKeyTab")) login.keytab = entry.option("keyTab");
-  if (sasl::lower_case(login.keytab).starts_with("file:")) login.keytab.erase(0, login.keytab.find(':') + 1);
+  if (lower_case(login.keytab).starts_with("file:")) login.keytab.erase(0, login.keytab.find(':') + 1);
   if (!login.keytab.empty()) {
     const auto readable = io::read_credential_file(login.keytab);
     if (!readable) return settings.jaas_failure("keyTab: " + readable.error().text);

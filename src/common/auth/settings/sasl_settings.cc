@@ -65,7 +65,7 @@ constexpr std::string_view msk_bearer_handler = "software.amazon.msk.auth.iam.IA
 
 std::string_view trimmed_setting(const Properties& values, std::string_view key) {
   const auto found = values.find(key);
-  return found == values.end() ? std::string_view() : sasl::trimmed(found->second);
+  return found == values.end() ? std::string_view() : trimmed(found->second);
 }
 
 std::string login_module_class(sasl::Mechanism mechanism) {
@@ -81,18 +81,18 @@ std::string login_module_class(sasl::Mechanism mechanism) {
 std::vector<std::string> split_list(std::string_view text) {
   std::vector<std::string> items;
   for (const std::string_view part : sasl::split(text, ','))
-    if (const std::string_view item = sasl::trimmed(part); !item.empty()) items.emplace_back(item);
+    if (const std::string_view item = trimmed(part); !item.empty()) items.emplace_back(item);
   return items;
 }
 
 SaslSettings::SaslSettings(const Properties& values, std::string_view listener, sasl::Mechanism mechanism)
     : values_(&values),
-      listener_(sasl::lower_case(listener)),
+      listener_(lower_case(listener)),
       mechanism_(mechanism),
       system_properties_(sasl::parse_system_properties(io::java_options())) {
   if (!listener.empty()) {
     const std::string prefix = "listener.name." + listener_ + '.';
-    prefixes_ = {prefix + sasl::lower_case(sasl::mechanism_name(mechanism)) + '.', prefix};
+    prefixes_ = {prefix + lower_case(sasl::mechanism_name(mechanism)) + '.', prefix};
   }
   prefixes_.emplace_back();
 }
@@ -125,7 +125,7 @@ Result<SaslSettings> SaslSettings::read_for_msk(const Properties& values) {
 std::string SaslSettings::text(std::string_view key, std::string_view fallback) const {
   for (const std::string& prefix : prefixes_) {
     const auto found = values_->find(prefix + std::string(key));
-    if (found != values_->end()) return std::string(sasl::trimmed(found->second));
+    if (found != values_->end()) return std::string(trimmed(found->second));
   }
   return std::string(fallback);
 }

@@ -42,12 +42,7 @@ std::string java_double(double value) {
   return fmt::format("{}E{}", mantissa, parse_integer(text.substr(e + 1)).value_or(0));
 }
 
-std::string_view trim(std::string_view text) {
-  constexpr std::string_view white = " \t\r\n\f";
-  const std::size_t first = text.find_first_not_of(white);
-  if (first == std::string_view::npos) return {};
-  return text.substr(first, text.find_last_not_of(white) - first + 1);
-}
+std::string_view trim(std::string_view text) { return trimmed(text); }
 
 std::optional<bool> parse_boolean(std::string_view text) {
   const std::string word = lower_case(trim(text));

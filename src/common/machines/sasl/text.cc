@@ -24,14 +24,6 @@ bool consume(std::string_view& text, std::string_view prefix) {
   return true;
 }
 
-std::string_view trimmed(std::string_view text) {
-  constexpr std::string_view blanks = " \t\r\n";
-  const std::size_t first = text.find_first_not_of(blanks);
-  return first == std::string_view::npos ? "" : text.substr(first, text.find_last_not_of(blanks) - first + 1);
-}
-
-std::string lower_case(std::string_view text) { return absl::AsciiStrToLower({text.data(), text.size()}); }
-
 std::string upper_case(std::string_view text) { return absl::AsciiStrToUpper({text.data(), text.size()}); }
 
 std::string excerpt(std::string_view text) {

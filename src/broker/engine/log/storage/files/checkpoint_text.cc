@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <nlohmann/json.hpp>
 
+#include "common/foundation/base/text.h"
 #include "common/foundation/base/whole_number.h"
 #include "common/foundation/crypto/crc32c.h"
 
@@ -18,12 +19,6 @@ std::string_view take_line(std::string_view& text) {
   text.remove_prefix(end == std::string_view::npos ? text.size() : end + 1);
   if (line.ends_with('\r')) line.remove_suffix(1);
   return line;
-}
-
-std::string_view trim(std::string_view text) {
-  while (!text.empty() && (text.front() == ' ' || text.front() == '\t')) text.remove_prefix(1);
-  while (!text.empty() && (text.back() == ' ' || text.back() == '\t')) text.remove_suffix(1);
-  return text;
 }
 
 std::string checksum_line(std::string_view text) { return fmt::format("{:08x}\n", crypto::crc32c(as_bytes(text))); }
@@ -92,12 +87,12 @@ Result<Uuid> parse_partition_metadata(std::string_view text) {
   std::optional<Uuid> id;
   bool version_seen = false;
   while (!text.empty()) {
-    const std::string_view line = trim(take_line(text));
+    const std::string_view line = trimmed(take_line(text));
     if (line.empty()) continue;
     const std::size_t colon = line.find(':');
     if (colon == std::string_view::npos) return failure(fmt::format("malformed line '{}'", line));
-    const std::string_view key = trim(line.substr(0, colon));
-    const std::string_view value = trim(line.substr(colon + 1));
+    const std::string_view key = trimmed(line.substr(0, colon));
+    const std::string_view value = trimmed(line.substr(colon + 1));
     if (key == "version") {
       // Newer ones keep these two keys, as Kafka reads them.
       if (!whole_number<std::uint32_t>(value).has_value())
