@@ -1,5 +1,5 @@
-"""manual.py [--archive | --site] OUTPUT: copies the manual and the TOP_PAGES, with links that work there. Those lie beside the manual's
-pages, or with --archive above the folder docs. A link into the source tree becomes its path. --site leaves out the FORWARDED_PAGES."""
+"""manual.py [--archive] OUTPUT: copies the manual and the TOP_PAGES, with links that work there. Those lie beside the manual's
+pages, or with --archive above the folder docs. A link into the source tree becomes its path."""
 
 import os
 import re
@@ -9,10 +9,6 @@ from pathlib import Path
 
 TREE = Path(__file__).resolve().parents[1]
 TOP_PAGES = [TREE / name for name in ("README.md", "CHANGELOG.md", "SECURITY.md")]
-# Installed configuration files and released messages name these without their folder. An upgrade keeps those files.
-FORWARDED_PAGES = ("cluster/monitoring.md", "connect/connect.md", "install/kubernetes.md", "migration/mirror-maker.md", "security/security.md",
-                   "services/registry.md", "services/rest.md", "services/services.md", "sql/sql-server.md", "sql/sql-testing.md",
-                   "storage/recovery.md", "tools/console.md")
 # Code comes first, so that a lambda in it is not taken for a link.
 LINK = re.compile(r"(?ms)^```.*?^```|`[^`\n]*`|!?\[(?P<text>(?:`[^`\n]*`|[^\]\[])*)\]\((?P<path>[^)#\s]*)(?P<anchor>#[^)\s]*)?\)")
 
@@ -41,17 +37,5 @@ def copy_manual(output: Path, is_archive: bool) -> None:
             shutil.copyfile(source, copy)
 
 
-def write_forwarding_pages(manual: Path) -> None:
-    for page in FORWARDED_PAGES:
-        (manual / Path(page).name).write_text(f"This page is at [{page}]({page}).\n", encoding="utf-8")
-
-
-def main(output: Path, options: list[str]) -> None:
-    is_archive = "--archive" in options
-    copy_manual(output, is_archive)
-    if "--site" not in options:
-        write_forwarding_pages(output / "docs" if is_archive else output)
-
-
 if __name__ == "__main__":
-    main(Path(sys.argv[-1]).resolve(), sys.argv[1:-1])
+    copy_manual(Path(sys.argv[-1]).resolve(), "--archive" in sys.argv[1:-1])

@@ -38,7 +38,7 @@ class Targets(unittest.TestCase):
         self.assertEqual((NO_CHECKS | set(PARTS)) - TARGETS, set())
 
     def test_the_release_checks_cover_what_ships(self):
-        named = set(re.findall(r"`make ([a-z-]+)[ `]", (ROOT / "docs/contributing/release-checks.md").read_text()))
+        named = set(re.findall(r"`make ([a-z-]+)[ `]", (ROOT / "docs/dev/release-checks.md").read_text()))
         self.assertEqual(named - TARGETS, set())
         self.assertEqual({"fuzz", "differential", "memory-limit", "planted", "image-test", "test-packaged", "package-test", "soak"} - named, set())
 

@@ -1,4 +1,4 @@
-"""Emits, for tests only, functions that fill a message with the values of docs/formats/golden.md, and the list of all
+"""Emits, for tests only, functions that fill a message with the values of docs/dev/formats/golden.md, and the list of all
 messages that the golden test walks."""
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""Reads the schema language (docs/formats/schema-language.md) and checks that it makes sense."""
+"""Reads the schema language (docs/dev/formats/schema-language.md) and checks that it makes sense."""
 
 from __future__ import annotations
 

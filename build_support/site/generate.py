@@ -12,7 +12,7 @@ from pathlib import Path
 
 HERE = Path(__file__).resolve().parent
 SECTIONS = ("guide", "install", "tools", "cluster", "storage", "security", "migration", "services", "connect", "sql", "clients",
-            "reference", "contributing")
+            "reference", "dev")
 # A link that begins a table row or a list item.
 INDEX_ENTRY = re.compile(r"(?m)^[|-] \[(.*?)\]\(([^)#]*\.md)\)")
 
@@ -57,7 +57,7 @@ def to_python_markdown(text: str) -> str:
 def build_site(output: Path) -> None:
     with tempfile.TemporaryDirectory() as work:
         manual = Path(work, "manual")
-        subprocess.run([sys.executable, "-B", HERE.parents[1] / "packaging/manual.py", "--site", manual], check=True)
+        subprocess.run([sys.executable, "-B", HERE.parents[1] / "packaging/manual.py", manual], check=True)
         for page in manual.rglob("*.md"):
             page.write_text(to_python_markdown(page.read_text(encoding="utf-8")), encoding="utf-8")
         shutil.copy(HERE / "site.css", manual)

@@ -225,24 +225,24 @@ def names(source):
 
 
 def words(source, forbidden):
-    """docs/contributing/words.md: each term has one spelling in code."""
+    """docs/dev/words.md: each term has one spelling in code."""
     if not product(source) or not is_cpp(source):
         return
     suspects = {wrong: right for wrong, right in forbidden.items() if wrong in source.text}
     for number, line in enumerate(source.code_lines, 1):
         for wrong, right in suspects.items():
             if re.search(rf"\b{re.escape(wrong)}\b", line):
-                yield Finding("words", source.path, number, f"`{wrong}`: spell it `{right}` (docs/contributing/words.md)")
+                yield Finding("words", source.path, number, f"`{wrong}`: spell it `{right}` (docs/dev/words.md)")
 
 
 def rule_numbers(source, known):
-    """A comment may cite `rule L4` only when docs/contributing/rules.md says what that is."""
+    """A comment may cite `rule L4` only when docs/dev/rules.md says what that is."""
     if source.path.startswith("build_support/tidy/"):
         return
     for number, line in enumerate(source.lines, 1):
         for cited in re.findall(r"(?:\b[Rr]ule |//.*\()([A-Z]\d{1,2})\b(?!\.)", line):
             if cited not in known:
-                yield Finding("rule-number", source.path, number, f"cites {cited}, which docs/contributing/rules.md does not know")
+                yield Finding("rule-number", source.path, number, f"cites {cited}, which docs/dev/rules.md does not know")
 
 
 def unfinished(source):

@@ -1,6 +1,6 @@
 """tidy: the linter of this tree. `python3 -m build_support.tidy.tidy [ROOT [FILE...]]` prints what breaks a rule, by default in every tracked or new file.
 
-Exit status 1 when something does. The rules are in rules.py, the terms in docs/contributing/words.md, the numbered rules in docs/contributing/rules.md.
+Exit status 1 when something does. The rules are in rules.py, the terms in docs/dev/words.md, the numbered rules in docs/dev/rules.md.
 """
 
 import os
@@ -55,7 +55,7 @@ class SystemHeaders:
 
 
 def read_words(text):
-    """Rows `| word | meaning | not |` of docs/contributing/words.md: each word in the last column, in backticks, is banned from code."""
+    """Rows `| word | meaning | not |` of docs/dev/words.md: each word in the last column, in backticks, is banned from code."""
     forbidden = {}
     for line in text.split("\n"):
         cells = [cell.strip() for cell in line.strip().strip("|").split("|")]
@@ -82,8 +82,8 @@ def check(root, paths, only=()):
     sources = load_tree(root, paths)
     by_path = {one.path: one for one in sources}
     system_headers = SystemHeaders(by_path)
-    forbidden = read_words(read(root, "docs/contributing/words.md"))
-    known_rules = read_rule_numbers(read(root, "docs/contributing/rules.md"))
+    forbidden = read_words(read(root, "docs/dev/words.md"))
+    known_rules = read_rule_numbers(read(root, "docs/dev/rules.md"))
     findings = []
     for one in sources:
         if only and one.path not in only:

@@ -30,14 +30,14 @@ FIXTURES = {
     "words": ("src/broker/machines/log/a.cc", "int high_water_mark;\n", "int high_watermark;\n"),
     "rule-number": ("src/broker/machines/log/a.cc", "// In slices (rule L9).\n", "// In slices: the loop is not held.\n"),
     "unfinished": ("src/broker/machines/log/a.cc", "// TODO later\n", "// TODO(#4) later\n"),
-    "this-tree-alone": ("docs/a.md", "see /home/somebody/notes\n", "see docs/contributing/words.md\n"),
+    "this-tree-alone": ("docs/a.md", "see /home/somebody/notes\n", "see docs/dev/words.md\n"),
     "links": ("docs/a.md", "[words](nowhere.md)\n", "[words](https://kafka.apache.org)\n"),
 }
 
 
 def findings_of(path, text):
     with tempfile.TemporaryDirectory() as root:
-        for name, content in ((path, text), ("docs/contributing/words.md", "| `high_watermark` | committed end | `high_water_mark` |\n")):
+        for name, content in ((path, text), ("docs/dev/words.md", "| `high_watermark` | committed end | `high_water_mark` |\n")):
             full = os.path.join(root, name)
             os.makedirs(os.path.dirname(full), exist_ok=True)
             with open(full, "w", encoding="utf-8") as file:

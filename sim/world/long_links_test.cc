@@ -1,4 +1,4 @@
-// Replication between two real nodes, counted in round trips of a simulated link (docs/decisions/0040).
+// Replication between two real nodes, counted in round trips of a simulated link (docs/dev/decisions/0040).
 #include <doctest/doctest.h>
 
 #include <algorithm>

@@ -1,4 +1,4 @@
-# Every message in every version against the bytes of Apache's own classes (docs/formats/golden.md).
+# Every message in every version against the bytes of Apache's own classes (docs/dev/formats/golden.md).
 add_library(golden_fill STATIC ${SCHEMA_GOLDEN_SOURCES} golden/check_message.cc golden/golden_lines.cc golden/value_rule.cc)
 add_dependencies(golden_fill generated)
 target_include_directories(golden_fill PUBLIC ${CMAKE_SOURCE_DIR})

@@ -1,4 +1,4 @@
-// SQL's streams, tables, queries, types and functions. The server compares them (docs/formats/sql-definitions.md).
+// SQL's streams, tables, queries, types and functions. The server compares them (docs/dev/formats/sql-definitions.md).
 #include <fmt/format.h>
 
 #include <algorithm>

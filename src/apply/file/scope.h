@@ -1,4 +1,4 @@
-// The objects that a set of files may declare and delete (docs/decisions/0035-scopes-of-files.md). Pure.
+// The objects that a set of files may declare and delete (docs/dev/decisions/0035-scopes-of-files.md). Pure.
 #pragma once
 
 #include <highwater/admin.h>

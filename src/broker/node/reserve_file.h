@@ -1,5 +1,5 @@
 // `highwater-reserve` in a log or metadata directory: a file without content that holds disk space
-// (docs/formats/log-directory.md). Only the process that has locked the directory may change it.
+// (docs/dev/formats/log-directory.md). Only the process that has locked the directory may change it.
 #pragma once
 
 #include <cstdint>

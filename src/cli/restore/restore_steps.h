@@ -1,4 +1,4 @@
-// Copies a topic from its backups and the bucket into a running cluster (docs/formats/backup.md#restoring-a-topic).
+// Copies a topic from its backups and the bucket into a running cluster (docs/dev/formats/backup.md#restoring-a-topic).
 //
 //   read all copies ─► compare with the topic, if it exists ─► create or lock it ─► append
 //                   ─► set the log starts ─► commit the groups' offsets ─► unlock

@@ -15,7 +15,7 @@
 
 namespace highwater::tools::topic_restore {
 
-// The value of `highwater.mirror` during a restore (docs/formats/backup.md#restoring-a-topic).
+// The value of `highwater.mirror` during a restore (docs/dev/formats/backup.md#restoring-a-topic).
 std::string lock_text(const Uuid& original, std::uint32_t checksum);
 // Nothing for any other value.
 std::optional<Uuid> original_in_lock(std::string_view value);

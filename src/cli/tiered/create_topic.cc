@@ -1,4 +1,4 @@
-// Creates a topic from the objects of its original (docs/formats/tiered-recovery.md).
+// Creates a topic from the objects of its original (docs/dev/formats/tiered-recovery.md).
 //
 //   plan ─► create it with the keys of a restore ─► write manifests and markers ─► record the segments
 //        ─► wait for all replicas ─► read a sample ─► commit the groups' offsets ─► remove the keys

@@ -34,13 +34,14 @@ std::optional<std::string> lineage_after(api::Lineage::Original original, const 
   return value;
 }
 
-// See docs/formats/streams.md#statements.
+// See docs/dev/formats/streams.md#statements.
 bool is_of_streams(std::string_view metadata) { return metadata.starts_with("hw1;"); }
 
 std::string restored_metadata(const std::string& metadata, Offset offset, Offset start, Offset end) {
   const auto read = api::parse_read_tag(metadata);
   if (!read) return offset >= start && offset <= end ? metadata : "";
-  // A sink lists a gap if it begins beyond its tag (docs/formats/connect.md). Unused offsets behind the end are none.
+  // A sink lists a gap if it begins beyond its tag (docs/dev/formats/connect.md). Unused offsets behind the end are
+  // none.
   return std::min(offset, *read) < end ? metadata : "";
 }
 

@@ -1,5 +1,5 @@
 // Turns the batches of a read_committed fetch into those that a mirror appends at the same offsets; see
-// docs/formats/mirror.md. Only a batch that begins before the position, or has magic 0 or 1, is decompressed. Pure.
+// docs/dev/formats/mirror.md. Only a batch that begins before the position, or has magic 0 or 1, is decompressed. Pure.
 #pragma once
 
 #include <cstdint>

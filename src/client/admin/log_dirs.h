@@ -27,7 +27,7 @@ struct DescribedDirectory {
   std::int64_t total_bytes = -1;  // -1: unknown
   std::int64_t usable_bytes = -1;
   api::DirectoryFault fault = api::DirectoryFault::unknown;
-  // With the faults; see docs/formats/wire.md.
+  // With the faults; see docs/dev/formats/wire.md.
   std::int64_t recent_sync_us = -1;
   std::int64_t last_sync_us = -1;
   std::string file_system = {};
@@ -45,7 +45,7 @@ struct BrokerFacts {
   std::int64_t open_files_max = -1;
   std::int64_t memory_bytes = -1;
   std::int64_t clock_ms = -1;
-  std::int32_t throttled_percent = 0;        // by a CPU quota; see docs/formats/wire.md
+  std::int32_t throttled_percent = 0;        // by a CPU quota; see docs/dev/formats/wire.md
   std::int32_t memory_percent = 0;           // in use, of memory_bytes
   std::map<NodeId, Fencings> fencings = {};  // that it has seen since its own start; not up to 1.2.0
 };

@@ -1,4 +1,5 @@
-// Writes to the topics of a mirror that keeps offsets; see docs/formats/wire.md#mirror-appends. Needs ALTER on a topic.
+// Writes to the topics of a mirror that keeps offsets; see docs/dev/formats/wire.md#mirror-appends. Needs ALTER on a
+// topic.
 #pragma once
 
 #include <cstdint>

@@ -26,7 +26,7 @@ io::Task<Result<bool>> is_quorum_out_of_space(Client client);
 struct NodeReport {
   ClusterDescription cluster;  // with the fenced brokers, from Kafka 4.0 on
   NodeId id = no_node;
-  // These need DESCRIBE on the cluster, and are empty without it; see docs/formats/wire.md.
+  // These need DESCRIBE on the cluster, and are empty without it; see docs/dev/formats/wire.md.
   std::string release = {};
   Uuid directory = {};
   std::vector<std::string> other_listeners = {};

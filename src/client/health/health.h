@@ -54,7 +54,7 @@ struct BrokerHealth {
   std::size_t leaders = 0;
   std::size_t replicas = 0;
   std::optional<std::int64_t> disk_used_percent;  // of its fullest directory
-  std::string release;                            // as in docs/formats/status.md; empty if unknown
+  std::string release;                            // as in docs/dev/formats/status.md; empty if unknown
 };
 
 struct Health {

@@ -1,4 +1,4 @@
-// Headers that accompany change events. docs/formats/connectors.md describes those that reach Kafka.
+// Headers that accompany change events. docs/dev/formats/connectors.md describes those that reach Kafka.
 #pragma once
 
 #include <string_view>

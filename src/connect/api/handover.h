@@ -1,5 +1,5 @@
 // One step of a connector's move between clusters, as far as it concerns the system that the connector uses. Every step
-// can be repeated; see docs/formats/connect-migration.md.
+// can be repeated; see docs/dev/formats/connect-migration.md.
 #pragma once
 
 #include <cstdint>

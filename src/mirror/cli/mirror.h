@@ -1,4 +1,4 @@
-// One mirror, as Connect's REST API shows it: a connector whose task publishes a report (docs/formats/mirror.md).
+// One mirror, as Connect's REST API shows it: a connector whose task publishes a report (docs/dev/formats/mirror.md).
 #pragma once
 
 #include <functional>

@@ -1,4 +1,4 @@
-// Reads the offsets of source connectors from the topics of a Connect cluster; see docs/formats/connect.md. Blocks.
+// Reads the offsets of source connectors from the topics of a Connect cluster; see docs/dev/formats/connect.md. Blocks.
 #pragma once
 
 #include <highwater/client.h>
@@ -33,8 +33,8 @@ struct SourceConnector {
   bool is_running = false;       // as far as they have recorded it; one that was killed has not
 };
 using SourceConnectors = std::map<std::string, SourceConnector>;
-// Whether the offsets under this name are the gaps or key schemas of a sink; see docs/formats/origins.md. Their topics
-// are those that the sink has read.
+// Whether the offsets under this name are the gaps or key schemas of a sink; see docs/dev/formats/origins.md. Their
+// topics are those that the sink has read.
 bool is_sink_state(std::string_view name);
 
 struct ConnectTopics {

@@ -1,5 +1,5 @@
 // Keeps a mirror's inventory among the connector's offsets, so that it outlasts the task and the source; see
-// docs/formats/mirror.md. No I/O.
+// docs/dev/formats/mirror.md. No I/O.
 #pragma once
 
 #include <map>

@@ -1,4 +1,4 @@
-// The durable state of a mirror, which is stored as the connector's offsets; see docs/formats/mirror.md. No I/O.
+// The durable state of a mirror, which is stored as the connector's offsets; see docs/dev/formats/mirror.md. No I/O.
 #pragma once
 
 #include <highwater/admin.h>

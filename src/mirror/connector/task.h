@@ -1,5 +1,5 @@
 // The task of a mirror that keeps offsets. A Copier moves the batches on its own thread; poll() does everything else in
-// short steps, and returns the mirror's state as offsets. See docs/decisions/0013-mirrors-that-keep-offsets.md.
+// short steps, and returns the mirror's state as offsets. See docs/dev/decisions/0013-mirrors-that-keep-offsets.md.
 #pragma once
 
 #include <cstdint>

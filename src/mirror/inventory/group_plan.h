@@ -17,7 +17,7 @@ struct CopiedRange {
 };
 using CopiedRanges = std::map<kafka::Partition, CopiedRange>;
 
-// By topic; see docs/formats/mirror.md.
+// By topic; see docs/dev/formats/mirror.md.
 using OffsetChecksums = std::map<std::string, std::int64_t>;
 OffsetChecksums checksums_of(const GroupOffsets& offsets);
 // Item::version of a group.

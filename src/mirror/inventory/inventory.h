@@ -1,5 +1,5 @@
 // The inventory of a mirror that keeps offsets: each object of the source that matches it, and what has become of that.
-// The task publishes it, and all commands report from it; see docs/formats/mirror.md. Pure.
+// The task publishes it, and all commands report from it; see docs/dev/formats/mirror.md. Pure.
 #pragma once
 
 #include <cstdint>

@@ -1,6 +1,6 @@
 // Decides whether the copy of a partition may go on, for both kinds of mirror: after a truncation, a recreation, a
 // deletion of records or a compaction on the source. Drivers tell it what they see, and do what it says. See
-// docs/decisions/0013-mirrors-that-keep-offsets.md.
+// docs/dev/decisions/0013-mirrors-that-keep-offsets.md.
 #pragma once
 
 #include <cstdint>

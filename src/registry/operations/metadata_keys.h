@@ -1,5 +1,5 @@
 // Encrypts the metadata properties that a schema marks as sensitive, in the format of Confluent's registry: see
-// docs/formats/schemas.md. Pure.
+// docs/dev/formats/schemas.md. Pure.
 #pragma once
 
 #include <cstddef>

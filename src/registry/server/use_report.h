@@ -1,5 +1,5 @@
 // GET /highwater/uses: the topics that subjects belong to, and those of the registry itself
-// (docs/formats/topic-use.md).
+// (docs/dev/formats/topic-use.md).
 #pragma once
 
 #include "registry/server/call.h"

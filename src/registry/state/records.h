@@ -1,4 +1,4 @@
-// The records of the topic _schemas, in the layout of Confluent Schema Registry: see docs/formats/schemas.md.
+// The records of the topic _schemas, in the layout of Confluent Schema Registry: see docs/dev/formats/schemas.md.
 #pragma once
 
 #include <optional>

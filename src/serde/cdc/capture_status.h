@@ -1,4 +1,4 @@
-// What a Connect worker tells SQL servers about a source of change events; see docs/formats/connect.md.
+// What a Connect worker tells SQL servers about a source of change events; see docs/dev/formats/connect.md.
 #pragma once
 
 #include <cstddef>

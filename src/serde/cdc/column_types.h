@@ -1,5 +1,5 @@
 // The database types of those columns whose values in a change event do not compare as they do in the database. A
-// header carries them, so that keys, values and schemas stay Debezium's; see docs/formats/connectors.md.
+// header carries them, so that keys, values and schemas stay Debezium's; see docs/dev/formats/connectors.md.
 #pragma once
 
 #include <span>

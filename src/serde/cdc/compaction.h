@@ -1,4 +1,4 @@
-// What the writers and readers of a captured table's topic know about its compaction; see docs/decisions/0047.
+// What the writers and readers of a captured table's topic know about its compaction; see docs/dev/decisions/0047.
 #pragma once
 
 #include <string_view>

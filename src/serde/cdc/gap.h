@@ -44,7 +44,7 @@ struct Reader {
 
 bool has_gap(const Reader& reader, const Gap& gap);
 
-// The value of a capture status record (docs/formats/connect.md). It omits the reasons, which may quote rows.
+// The value of a capture status record (docs/dev/formats/connect.md). It omits the reasons, which may quote rows.
 std::string gaps_to_text(std::span<const Gap> gaps);
 // Also reads the gaps in a `state` record of release 1.4.0. Returns nothing if the text has neither form.
 std::optional<std::vector<Gap>> parse_gaps(std::string_view text);

@@ -1,4 +1,4 @@
-// The headers that accompany change events in Kafka; see docs/formats/connectors.md.
+// The headers that accompany change events in Kafka; see docs/dev/formats/connectors.md.
 #pragma once
 
 #include <cstdint>

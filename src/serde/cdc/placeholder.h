@@ -13,7 +13,7 @@ namespace highwater::cdc {
 
 inline constexpr char default_placeholder[] = "__debezium_unavailable_value";
 
-// The form of `placeholder` in a field of this schema; see docs/formats/connectors.md. It equals Debezium's
+// The form of `placeholder` in a field of this schema; see docs/dev/formats/connectors.md. It equals Debezium's
 // (UnchangedToastedPlaceholder) where that has one. Null for the types that are never stored out of line.
 Value unavailable_value(const Schema& schema, std::string_view placeholder);
 // For an hstore that is sent as JSON, whose schema is that of any JSON.

@@ -1,4 +1,4 @@
-// What a source states about one captured table, in the topic of capture status; see docs/formats/connect.md.
+// What a source states about one captured table, in the topic of capture status; see docs/dev/formats/connect.md.
 #pragma once
 
 #include <optional>

@@ -1,4 +1,5 @@
-// What is stored with a query or a connector to check its owner later. The format is in docs/formats/owner-grants.md.
+// What is stored with a query or a connector to check its owner later. The format is in
+// docs/dev/formats/owner-grants.md.
 #pragma once
 
 #include <optional>

@@ -1,4 +1,4 @@
-// Why a connector or a query does not work, as the status routes show it (docs/formats/status.md).
+// Why a connector or a query does not work, as the status routes show it (docs/dev/formats/status.md).
 #pragma once
 
 #include <string>

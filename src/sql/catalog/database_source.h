@@ -30,8 +30,8 @@ struct DatabaseSource {
   static DatabaseSource from_properties(std::string name, const Properties& properties);
 };
 
-// The properties of the commands that a source writes (docs/formats/sql.md). The first is in that of a further schema,
-// and the second, a list with commas, in the first of the two commands of DROP SOURCE.
+// The properties of the commands that a source writes (docs/dev/formats/sql.md). The first is in that of a further
+// schema, and the second, a list with commas, in the first of the two commands of DROP SOURCE.
 inline constexpr char owning_source_property[] = "source";
 inline constexpr char dropped_topics_property[] = "topics";
 

@@ -8,7 +8,7 @@
 
 namespace highwater::sql {
 
-// It follows from the columns that a query decodes, so it may differ between queries (docs/formats/sql.md).
+// It follows from the columns that a query decodes, so it may differ between queries (docs/dev/formats/sql.md).
 inline constexpr std::string_view row_id_column = "HIGHWATER_ROW_ID";
 
 inline bool is_row_id(const Column& column) { return column.role == ColumnRole::key && column.name == row_id_column; }

@@ -34,7 +34,7 @@ enum class LookupMode : std::uint8_t {
 };
 using LookupModes = std::map<std::string, LookupMode>;  // by the table's name
 
-// Of a query that replaces another one with new state (docs/decisions/0036-replacing-a-view.md).
+// Of a query that replaces another one with new state (docs/dev/decisions/0036-replacing-a-view.md).
 enum class QueryStage : std::uint8_t {
   live,
   building,    // beside the earlier query, into a staging topic

@@ -1,6 +1,6 @@
-// How a new query gets the versions of the tables that it looks up (docs/decisions/0014-stated-progress.md). A table
-// that no stream has joined may lack some. Its query then keeps them from now on, or the new query computes the table
-// again from its sources.
+// How a new query gets the versions of the tables that it looks up (docs/dev/decisions/0014-stated-progress.md). A
+// table that no stream has joined may lack some. Its query then keeps them from now on, or the new query computes the
+// table again from its sources.
 #pragma once
 
 #include "sql/engine/engine.h"

@@ -1,4 +1,4 @@
-// What a rebuild of a table reads (docs/decisions/0036-replacing-a-view.md), and when a query needs one.
+// What a rebuild of a table reads (docs/dev/decisions/0036-replacing-a-view.md), and when a query needs one.
 #pragma once
 
 #include "sql/engine/engine.h"

@@ -1,5 +1,5 @@
 // Decides which captured tables publish their rows, and which views read those instead of the events
-// (docs/decisions/0048-captured-tables-once.md).
+// (docs/dev/decisions/0048-captured-tables-once.md).
 #pragma once
 
 #include "sql/engine/engine.h"

@@ -1,5 +1,5 @@
 // How a captured table follows the definitions that its source states, and what that means for the queries which were
-// planned with an earlier one (docs/decisions/0049-tables-follow-their-source.md). Pure.
+// planned with an earlier one (docs/dev/decisions/0049-tables-follow-their-source.md). Pure.
 #pragma once
 
 #include <cstdint>

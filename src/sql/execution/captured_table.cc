@@ -22,7 +22,7 @@ constexpr const char* unmatched_text =
     "It has no key, and cannot be matched with a row. Such a table needs complete old rows (REPLICA IDENTITY FULL) in "
     "a topic with one partition";
 
-// What the copy needs of a record (docs/formats/sql.md).
+// What the copy needs of a record (docs/dev/formats/sql.md).
 struct CapturedChange {
   static constexpr std::size_t width = 8;
 

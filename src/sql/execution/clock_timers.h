@@ -1,4 +1,4 @@
-// The rows of an operator that wait for a time of their task's clock (docs/formats/sql.md). Timers fire in a
+// The rows of an operator that wait for a time of their task's clock (docs/dev/formats/sql.md). Timers fire in a
 // punctuation, and many over several commits, so a change may come for a row whose timer is overdue.
 #pragma once
 

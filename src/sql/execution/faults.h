@@ -1,5 +1,5 @@
 // What makes the result of a query wrong: failed rows and values, and unreadable records. Each task keeps its own in
-// its note (docs/formats/sql.md), and a reader adds those of all tasks. Pure.
+// its note (docs/dev/formats/sql.md), and a reader adds those of all tasks. Pure.
 #pragma once
 
 #include <cstddef>

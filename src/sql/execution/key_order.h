@@ -1,5 +1,5 @@
 // The order in which the stores of a table keep its keys: that of ORDER BY under PostgreSQL's rules, with NULL last.
-// Only local state has these bytes (docs/formats/sql.md).
+// Only local state has these bytes (docs/dev/formats/sql.md).
 #pragma once
 
 #include <cstddef>

@@ -1,5 +1,5 @@
 // The store of a relational operator: entries of bytes under a key, which may expire with the key's window
-// (docs/formats/sql.md).
+// (docs/dev/formats/sql.md).
 #pragma once
 
 #include <cstdint>

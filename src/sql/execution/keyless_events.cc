@@ -15,7 +15,7 @@ namespace {
 
 using streams::Event;
 
-// Its store is in docs/formats/sql.md.
+// Its store is in docs/dev/formats/sql.md.
 class RowCopies {
  public:
   RowCopies(streams::ProcessorContext& context, const std::string& store)

@@ -154,7 +154,7 @@ class RecursionRun {
   std::string error_;
 };
 
-// The key of a change is the number of its input. See docs/formats/sql.md for the store.
+// The key of a change is the number of its input. See docs/dev/formats/sql.md for the store.
 class RecursionOperator {
  public:
   RecursionOperator(streams::ProcessorContext& context, RecursionStep step, std::vector<StepInput> inputs,

@@ -1,5 +1,5 @@
 // A topic has each numeric filled up to the scale of its column. A header keeps the numbers' own scales for the queries
-// that read it (docs/formats/sql.md).
+// that read it (docs/dev/formats/sql.md).
 #pragma once
 
 #include <string_view>

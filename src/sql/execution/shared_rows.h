@@ -1,5 +1,5 @@
 // The rows of a captured table as its own query stores and publishes them, and as its views read them
-// (docs/decisions/0048-captured-tables-once.md). The formats are in docs/formats/sql.md.
+// (docs/dev/decisions/0048-captured-tables-once.md). The formats are in docs/dev/formats/sql.md.
 #pragma once
 
 #include <cstddef>

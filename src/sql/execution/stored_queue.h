@@ -1,4 +1,4 @@
-// A queue in an operator's store, beside its KeyedState (docs/formats/sql.md). It needs no scan.
+// A queue in an operator's store, beside its KeyedState (docs/dev/formats/sql.md). It needs no scan.
 #pragma once
 
 #include <highwater/streams/graph.h>

@@ -1,4 +1,4 @@
-// Timers in the store of a relational operator, beside its KeyedState (docs/formats/sql.md).
+// Timers in the store of a relational operator, beside its KeyedState (docs/dev/formats/sql.md).
 #pragma once
 
 #include <cstdint>

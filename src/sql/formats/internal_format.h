@@ -1,4 +1,4 @@
-// The format of rows in stores, changelogs and repartition topics (docs/formats/sql.md). It needs no registry.
+// The format of rows in stores, changelogs and repartition topics (docs/dev/formats/sql.md). It needs no registry.
 #pragma once
 
 #include <cstddef>

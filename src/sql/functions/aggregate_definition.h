@@ -1,4 +1,4 @@
-// How an aggregate function is defined. The layout of each state is stored data: see docs/formats/sql.md.
+// How an aggregate function is defined. The layout of each state is stored data: see docs/dev/formats/sql.md.
 #pragma once
 
 #include <cstddef>

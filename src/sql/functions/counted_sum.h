@@ -1,5 +1,5 @@
 // The base of aggregates whose state has the number of values and their exact sum, which is a DECIMAL. The state is
-// stored data: see docs/formats/sql.md.
+// stored data: see docs/dev/formats/sql.md.
 #pragma once
 
 #include <cstdint>

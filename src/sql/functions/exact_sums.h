@@ -1,5 +1,5 @@
 // Sums and statistics of doubles from which a row can be removed without a trace: 1 + 1e17 - 1e17 is 1, and a NaN
-// that is corrected is gone. The state is stored data: see docs/formats/sql.md.
+// that is corrected is gone. The state is stored data: see docs/dev/formats/sql.md.
 #pragma once
 
 #include <string_view>

@@ -1,4 +1,4 @@
-// The aggregates that have other types in PostgreSQL. Their state is stored data: see docs/formats/sql.md.
+// The aggregates that have other types in PostgreSQL. Their state is stored data: see docs/dev/formats/sql.md.
 #pragma once
 
 #include <functional>

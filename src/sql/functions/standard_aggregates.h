@@ -1,4 +1,5 @@
-// Where the aggregates of standard SQL differ from those of ksqlDB. The state is stored data: see docs/formats/sql.md.
+// Where the aggregates of standard SQL differ from those of ksqlDB. The state is stored data: see
+// docs/dev/formats/sql.md.
 #pragma once
 
 #include <cstdint>

@@ -1,5 +1,5 @@
 // Reads the commands that releases up to 1.4.0 have stored as commands of today's format. It is the only code that
-// knows their formats (docs/formats/sql.md). It is pure and writes nothing, so it cannot be interrupted.
+// knows their formats (docs/dev/formats/sql.md). It is pure and writes nothing, so it cannot be interrupted.
 #pragma once
 
 #include "common/foundation/json/json.h"

@@ -1,4 +1,4 @@
-// The dialect in which a query is bound and run (docs/decisions/0032-one-sql-planner.md): ksqlDB's or PostgreSQL's.
+// The dialect in which a query is bound and run (docs/dev/decisions/0032-one-sql-planner.md): ksqlDB's or PostgreSQL's.
 #pragma once
 
 #include <cstdint>

@@ -1,5 +1,6 @@
 // Facts about what a query has stored, where that differs from what a new query stores. They are data: the command
-// that creates a query's state has them, and only sql/migration sets them (docs/formats/sql.md). New state has none.
+// that creates a query's state has them, and only sql/migration sets them (docs/dev/formats/sql.md). New state has
+// none.
 #pragma once
 
 #include <string_view>

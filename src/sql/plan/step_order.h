@@ -1,4 +1,4 @@
-// Which steps need their input in time order (docs/decisions/0014-stated-progress.md). The others wait for nothing.
+// Which steps need their input in time order (docs/dev/decisions/0014-stated-progress.md). The others wait for nothing.
 #pragma once
 
 #include <cstddef>

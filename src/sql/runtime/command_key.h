@@ -1,4 +1,4 @@
-// The secret with which the servers of one ksql.service.id sign their commands (docs/formats/sql.md).
+// The secret with which the servers of one ksql.service.id sign their commands (docs/dev/formats/sql.md).
 #pragma once
 
 #include <optional>

@@ -1,4 +1,4 @@
-// The statements of all servers with one ksql.service.id, in the command topic (docs/formats/sql.md). A write is
+// The statements of all servers with one ksql.service.id, in the command topic (docs/dev/formats/sql.md). A write is
 // fenced, so it succeeds only if it was prepared on the complete log. Records that no server wrote are skipped.
 // Thread-safe.
 #pragma once

@@ -1,4 +1,4 @@
-// Which persistent queries follow or mark cuts (docs/decisions/0046-cuts.md).
+// Which persistent queries follow or mark cuts (docs/dev/decisions/0046-cuts.md).
 #pragma once
 
 #include <highwater/streams/application.h>

@@ -1,4 +1,4 @@
-// Takes rebuilt tables through their stages (docs/decisions/0036-replacing-a-view.md), and renews the queries whose
+// Takes rebuilt tables through their stages (docs/dev/decisions/0036-replacing-a-view.md), and renews the queries whose
 // sources have got wider columns or more partitions. The command log has the stage, so any server can continue after a
 // crash. Thread-safe.
 #pragma once

@@ -1,4 +1,5 @@
-// The topic in which the query of a captured table publishes its rows (docs/decisions/0048-captured-tables-once.md).
+// The topic in which the query of a captured table publishes its rows
+// (docs/dev/decisions/0048-captured-tables-once.md).
 #pragma once
 
 #include <string>

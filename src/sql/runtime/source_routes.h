@@ -1,4 +1,4 @@
-// Lets a query keep its state after a source has got more partitions (docs/decisions/0036-replacing-a-view.md).
+// Lets a query keep its state after a source has got more partitions (docs/dev/decisions/0036-replacing-a-view.md).
 #pragma once
 
 #include "sql/engine/engine.h"

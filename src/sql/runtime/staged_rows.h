@@ -1,5 +1,5 @@
 // While a table is rebuilt, the new query writes to a staging topic. After the switch, the difference between that and
-// the table's topic is written in one transaction (docs/decisions/0036-replacing-a-view.md). All calls block.
+// the table's topic is written in one transaction (docs/dev/decisions/0036-replacing-a-view.md). All calls block.
 #pragma once
 
 #include <stop_token>

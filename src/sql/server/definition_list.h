@@ -1,4 +1,4 @@
-// The catalog as statements that would rebuild it (docs/formats/sql-definitions.md).
+// The catalog as statements that would rebuild it (docs/dev/formats/sql-definitions.md).
 #pragma once
 
 #include "sql/server/session.h"

@@ -1,5 +1,5 @@
-// Compares definitions from the files of `highwater apply` with the catalog (docs/formats/sql-definitions.md). Unlike a
-// queries file, they are only a part of it, and have the rights of the request's user.
+// Compares definitions from the files of `highwater apply` with the catalog (docs/dev/formats/sql-definitions.md).
+// Unlike a queries file, they are only a part of it, and have the rights of the request's user.
 #pragma once
 
 #include "sql/server/session.h"

@@ -1,4 +1,4 @@
-// The routes with which `highwater apply` and `export` manage definitions (docs/formats/sql-definitions.md).
+// The routes with which `highwater apply` and `export` manage definitions (docs/dev/formats/sql-definitions.md).
 #pragma once
 
 #include "sql/server/session.h"

@@ -1,4 +1,4 @@
-// Why a persistent query does not work, for the status routes (docs/formats/status.md).
+// Why a persistent query does not work, for the status routes (docs/dev/formats/status.md).
 #pragma once
 
 #include "sql/server/query_status.h"

@@ -1,4 +1,4 @@
-// The SQL server's part in the map of use (docs/formats/topic-use.md).
+// The SQL server's part in the map of use (docs/dev/formats/topic-use.md).
 #pragma once
 
 #include <string>

@@ -4,7 +4,7 @@
 // other interval is a calendar interval, the DECIMAL
 //     length in milliseconds + months * 10^-15 + days * 10^-27
 // So intervals are ordered by their length, and are added and negated as numbers. This is stored data: see
-// docs/formats/sql.md.
+// docs/dev/formats/sql.md.
 #pragma once
 
 #include <cstdint>

@@ -1,6 +1,6 @@
 // A numeric without a declared scale is a DECIMAL whose values have scales of their own, up to that of the type. Keys,
 // topics and the state of earlier releases have such a value filled up with zeros
-// (docs/decisions/0044-sql-state-layout.md).
+// (docs/dev/decisions/0044-sql-state-layout.md).
 #pragma once
 
 #include <compare>

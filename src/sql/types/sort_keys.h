@@ -1,5 +1,5 @@
 // Strings that are ordered and equal as the values of PostgreSQL's types are. They are stored data: see
-// docs/formats/sql.md. expression/comparison_keys.h decides which values need one.
+// docs/dev/formats/sql.md. expression/comparison_keys.h decides which values need one.
 #pragma once
 
 #include <optional>

@@ -1,4 +1,4 @@
-// Decides which cut each stage computes next, and at which cuts results can be read (docs/decisions/0046-cuts.md).
+// Decides which cut each stage computes next, and at which cuts results can be read (docs/dev/decisions/0046-cuts.md).
 // Every server applies the same log of reports, and so reaches the same decisions without a leader. Pure.
 #pragma once
 

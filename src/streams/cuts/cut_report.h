@@ -1,4 +1,4 @@
-// The records of the log of cuts (docs/formats/streams.md). Pure.
+// The records of the log of cuts (docs/dev/formats/streams.md). Pure.
 #pragma once
 
 #include <compare>

@@ -1,5 +1,5 @@
 // Lets the owner of a graph keep a short text with each task. The text is committed with the task's offsets, so it
-// stays true of the task's state and results, and any client of the group can read it (docs/formats/streams.md).
+// stays true of the task's state and results, and any client of the group can read it (docs/dev/formats/streams.md).
 // Thread-safe.
 #pragma once
 

@@ -35,7 +35,8 @@ void declare_compaction(Graph& graph, NodeId source, Milliseconds spared);
 
 // Whether a cut can end: no operator waits for event time, and no subtopology reads what depends on its own output.
 bool can_follow_cuts(const Graph& graph);
-// Makes the tasks process their input cut by cut, or mark cuts (docs/decisions/0046-cuts.md). Both need exactly-once.
+// Makes the tasks process their input cut by cut, or mark cuts (docs/dev/decisions/0046-cuts.md). Both need
+// exactly-once.
 void follow_cuts(Graph& graph, const CutOptions& options);
 
 }  // namespace highwater::streams

@@ -1,5 +1,6 @@
-// Runs the CutMachine of one server on the topic that all servers share (docs/decisions/0046-cuts.md). The topic holds
-// no state: a server that starts, or has lost its place, writes a reset, after which all tasks join again. Thread-safe.
+// Runs the CutMachine of one server on the topic that all servers share (docs/dev/decisions/0046-cuts.md). The topic
+// holds no state: a server that starts, or has lost its place, writes a reset, after which all tasks join again.
+// Thread-safe.
 #pragma once
 
 #include <highwater/runtime.h>

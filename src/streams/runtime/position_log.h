@@ -1,6 +1,6 @@
 // The positions of exactly-once tasks without a store, written in each transaction to a compacted topic
-// (docs/formats/streams.md). The brokers drop a deleted topic's offsets, and a restore brings back only the backup's.
-// Pure.
+// (docs/dev/formats/streams.md). The brokers drop a deleted topic's offsets, and a restore brings back only the
+// backup's. Pure.
 #pragma once
 
 #include <map>

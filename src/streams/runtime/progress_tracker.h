@@ -1,5 +1,5 @@
 // Finds out how complete the inputs of a subtopology are, from the committed offsets and statements of all tasks before
-// it and from the high watermarks of their inputs (docs/decisions/0014-stated-progress.md). Pure.
+// it and from the high watermarks of their inputs (docs/dev/decisions/0014-stated-progress.md). Pure.
 //
 // The reader numbers the moments at which it looks: the epochs. A topic without declared writers is complete for an
 // epoch up to the end that is listed in it. A task is done with the epoch once it has committed such an end, and a

@@ -1,4 +1,4 @@
-// What a task states about its progress, in the metadata of each offset that it commits (docs/formats/streams.md).
+// What a task states about its progress, in the metadata of each offset that it commits (docs/dev/formats/streams.md).
 // Pure.
 #pragma once
 

@@ -1,4 +1,4 @@
-// The last header of a record in an ordered repartition topic (docs/formats/streams.md). Pure.
+// The last header of a record in an ordered repartition topic (docs/dev/formats/streams.md). Pure.
 #pragma once
 
 #include <array>

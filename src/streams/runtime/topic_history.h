@@ -1,5 +1,5 @@
-// What an instance has seen of its topics, kept in its state directory (docs/formats/streams.md): their ids, and the
-// positions that it has committed. It shows what has changed while the instance was stopped. Thread-safe.
+// What an instance has seen of its topics, kept in its state directory (docs/dev/formats/streams.md): their ids, and
+// the positions that it has committed. It shows what has changed while the instance was stopped. Thread-safe.
 #pragma once
 
 #include <functional>

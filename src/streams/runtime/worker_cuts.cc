@@ -1,5 +1,5 @@
 // How a worker's tasks follow cuts: they join their stage, process their inputs up to the ends of an order, release
-// their results, commit and report (docs/decisions/0046-cuts.md).
+// their results, commit and report (docs/dev/decisions/0046-cuts.md).
 #include <fmt/format.h>
 
 #include <algorithm>

@@ -1,5 +1,5 @@
-// How the tasks of an application that keeps the order of event time mark cuts (docs/decisions/0046-cuts.md). They read
-// their input at their own pace. An order makes the last stage commit, and its result then is that of the cut.
+// How the tasks of an application that keeps the order of event time mark cuts (docs/dev/decisions/0046-cuts.md). They
+// read their input at their own pace. An order makes the last stage commit, and its result then is that of the cut.
 #include <algorithm>
 #include <utility>
 

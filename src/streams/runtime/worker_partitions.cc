@@ -1,5 +1,5 @@
 // How a worker finds the new partitions of a source before they can change its results
-// (docs/decisions/0036-replacing-a-view.md).
+// (docs/dev/decisions/0036-replacing-a-view.md).
 #include <fmt/format.h>
 
 #include <algorithm>

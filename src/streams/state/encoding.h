@@ -1,4 +1,4 @@
-// The byte layouts of stores and internal topics (docs/formats/streams.md).
+// The byte layouts of stores and internal topics (docs/dev/formats/streams.md).
 #pragma once
 
 #include <highwater/streams/graph.h>

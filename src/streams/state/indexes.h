@@ -1,4 +1,4 @@
-// Copies of a store's entries in other orders. Only local state has them (docs/formats/streams.md).
+// Copies of a store's entries in other orders. Only local state has them (docs/dev/formats/streams.md).
 //
 // Each index is a Store of its own without a changelog, whose keys are the bytes of the order and then the entry's key.
 // It takes the marks of its store, so a read at a stop finds the same entries in both. Between two marks it may lack

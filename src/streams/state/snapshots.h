@@ -1,6 +1,6 @@
-// What the entries of a store were at its recent stops (docs/decisions/0046-cuts.md), as the values that changes have
-// replaced. An entry without such a version is as it was. Versions are appended to a log, and are sorted only when a
-// reader needs them, so a store that nobody reads pays little. They move to the storage when memory is short.
+// What the entries of a store were at its recent stops (docs/dev/decisions/0046-cuts.md), as the values that changes
+// have replaced. An entry without such a version is as it was. Versions are appended to a log, and are sorted only when
+// a reader needs them, so a store that nobody reads pays little. They move to the storage when memory is short.
 #pragma once
 
 #include <absl/container/btree_set.h>

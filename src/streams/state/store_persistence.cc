@@ -1,4 +1,4 @@
-// How a store writes and reads its changelog and its storage (docs/formats/streams.md).
+// How a store writes and reads its changelog and its storage (docs/dev/formats/streams.md).
 #include <xxhash.h>
 
 #include <array>

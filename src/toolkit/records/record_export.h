@@ -1,5 +1,5 @@
 // Writes records as lines of JSON and of CSV, from which record_import.h restores their bytes. See
-// docs/formats/record-export.md.
+// docs/dev/formats/record-export.md.
 #pragma once
 
 #include <highwater/client.h>

@@ -1,4 +1,4 @@
-// Reads a file of records: an export, or what a person or another program wrote. See docs/formats/record-export.md.
+// Reads a file of records: an export, or what a person or another program wrote. See docs/dev/formats/record-export.md.
 #pragma once
 
 #include <cstddef>

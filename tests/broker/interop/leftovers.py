@@ -84,7 +84,7 @@ def expected_difference(line):
 
 
 def check_lost_topic_id(cell):
-    """Apache Kafka would serve an empty log instead of this folder. We refuse that, and the remedy of docs/formats/log.md works."""
+    """Apache Kafka would serve an empty log instead of this folder. We refuse that, and the remedy of docs/dev/formats/log.md works."""
 
     def ends():
         with Connection(cell.port) as connection:

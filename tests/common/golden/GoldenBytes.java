@@ -1,5 +1,5 @@
 // Writes golden/*.txt: every message class of Apache Kafka, in every version and three variants, as hex.
-// The values follow docs/formats/golden.md; the C++ side of the same rule is value_rule.h.
+// The values follow docs/dev/formats/golden.md; the C++ side of the same rule is value_rule.h.
 
 import java.io.IOException;
 import java.lang.reflect.Field;

@@ -1,5 +1,5 @@
 // One line of golden/: a message of Apache Kafka in one version and variant, as bytes.
-// Format and values: docs/formats/golden.md.
+// Format and values: docs/dev/formats/golden.md.
 #pragma once
 
 #include <cstdint>

@@ -1,5 +1,5 @@
-// The value of a field in the `filled` variant, from its path alone (docs/formats/golden.md). GoldenBytes.java holds
-// the same rule for Apache's classes.
+// The value of a field in the `filled` variant, from its path alone (docs/dev/formats/golden.md). GoldenBytes.java
+// holds the same rule for Apache's classes.
 #pragma once
 
 #include <cstdint>

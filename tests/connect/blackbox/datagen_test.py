@@ -12,7 +12,7 @@ from tests.harness.services import Platform
 
 DATAGEN = {"connector.class": "io.confluent.kafka.connect.datagen.DatagenConnector", "max.interval": 0} | PLAIN
 SECTION = (DOCS / "connect/connectors.md").read_text(encoding="utf-8").split("\n## Datagen\n")[1]
-TYPES = (DOCS / "formats/connector-types.md").read_text(encoding="utf-8")
+TYPES = (DOCS / "dev/formats/connector-types.md").read_text(encoding="utf-8")
 EXAMPLE = re.findall(r"(?s)```json\n(.*?)```", SECTION)[0]
 (SCHEMA,) = re.findall(r"(?s)```avro\n(.*?)```", TYPES)
 COUNTER = {"type": "long", "arg.properties": {"iteration": {"start": 0}}}

@@ -17,7 +17,7 @@ from tests.harness.paths import BINARY
 from tests.harness.services import Platform
 
 CLOCKS = ("ts_ms", "ts_us", "ts_ns")
-# Where Debezium changes data, as docs/formats/connector-types.md lists it: the end of the path, and our value.
+# Where Debezium changes data, as docs/dev/formats/connector-types.md lists it: the end of the path, and our value.
 FAULTS = {
     r"faults.*after.float_": ("1.2345678", "16777215.0"),
     r"faults.*real_(.type)?": ("double", "1.23456789012345"),

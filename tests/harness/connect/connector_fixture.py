@@ -23,7 +23,7 @@ def with_schema(row):
 
 
 def as_uncompacted(records):
-    """Undoes the forms that change events have only in a compacted topic; see docs/formats/connectors.md."""
+    """Undoes the forms that change events have only in a compacted topic; see docs/dev/formats/connectors.md."""
     plain, is_repetition = [], False
     for record in records:
         headers = record.get("headers", [])

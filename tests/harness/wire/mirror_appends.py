@@ -1,4 +1,4 @@
-"""Mirror appends as raw requests (docs/formats/wire.md#mirror-appends)."""
+"""Mirror appends as raw requests (docs/dev/formats/wire.md#mirror-appends)."""
 
 import contextlib
 import struct

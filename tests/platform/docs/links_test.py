@@ -25,7 +25,7 @@ class Links(unittest.TestCase):
         found = subprocess.run(["grep", "-rIoP", "--exclude=*.md", "--exclude=manual.py", r"[\w/-]+\.md\b(#[\w-]+)?",
                                 "src", "include", "console/src", "packaging"], cwd=ROOT, capture_output=True, text=True, check=True)
         with tempfile.TemporaryDirectory() as installed:
-            manual.main(Path(installed), [])
+            manual.copy_manual(Path(installed), is_archive=False)
             dead = []
             for line in found.stdout.splitlines():
                 path, mark, anchor = line.partition(":")[2].partition("#")
@@ -37,11 +37,11 @@ class Links(unittest.TestCase):
         self.assertEqual(dead, [])
 
     def test_in_the_package_and_the_archive(self):
-        for options in ([], ["--archive"]):
+        for is_archive in (False, True):
             with tempfile.TemporaryDirectory() as folder:
-                manual.main(Path(folder), options)
+                manual.copy_manual(Path(folder), is_archive)
                 pages = list(Path(folder).rglob("*.md"))
-                self.assertEqual(len(pages), len(list(ROOT.glob("docs/**/*.md"))) + len(manual.TOP_PAGES) + len(manual.FORWARDED_PAGES))
+                self.assertEqual(len(pages), len(list(ROOT.glob("docs/**/*.md"))) + len(manual.TOP_PAGES))
                 self.assertLessEqual({"README.md", "CHANGELOG.md", "SECURITY.md"}, {page.name for page in Path(folder).iterdir()})
                 self.assertEqual(dead_links(pages), [])
 

@@ -1,4 +1,4 @@
-"""A captured table is stored once, and its views read its rows (docs/decisions/0048-captured-tables-once.md)."""
+"""A captured table is stored once, and its views read its rows (docs/dev/decisions/0048-captured-tables-once.md)."""
 
 import json
 import time

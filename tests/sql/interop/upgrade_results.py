@@ -75,7 +75,7 @@ def results(topics: Topics, rows: list[Input]) -> dict[str, object]:
 
 def unfinished(topics: Topics, groups: list[str], until_time: int) -> list[str]:
     """The inputs with records that are unread, or that wait and are earlier than `until_time`. Queries hold rows back, so only their statements
-    (docs/formats/streams.md) show that. The ends are listed after the commits, so if none remains, no result is on its way."""
+    (docs/dev/formats/streams.md) show that. The ends are listed after the commits, so if none remains, no result is on its way."""
     commits = topics.commits(groups)
     names = {topic for found in commits.values() for topic, _ in found}
     counts = {topic: count for topic, count in topics.partition_counts().items() if topic in names}

@@ -131,7 +131,7 @@ io::Task<LogRetention::Due> LogRetention::find_due(TopicPartition id, Offset evi
   Due due{id, {}};
   HostedPartition* hosted = partitions_.serving(id).value_or(nullptr);
   if (hosted == nullptr || !hosted->is_online() || cleaner_.is_compacting(id)) co_return due;
-  // Its retention may be outdated (docs/decisions/0028-one-recovery-plan.md).
+  // Its retention may be outdated (docs/dev/decisions/0028-one-recovery-plan.md).
   const Partition::EndCheck check = hosted->partition->end_check();
   if (check == Partition::EndCheck::resuming || check == Partition::EndCheck::blocked) co_return due;
   hosted->users.begin();

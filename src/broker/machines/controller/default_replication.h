@@ -3,7 +3,7 @@
 //
 // This applies only to a cluster whose first records came from Highwater's `format`, so that a takeover keeps Apache
 // Kafka's defaults. Those records mark the cluster with settings of the name __cluster_metadata, which no topic can
-// have (docs/formats/metadata-log.md).
+// have (docs/dev/formats/metadata-log.md).
 #pragma once
 
 #include <cstdint>

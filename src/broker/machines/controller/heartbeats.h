@@ -58,7 +58,7 @@ class BrokerHeartbeats {
   bool has_session(NodeId broker, BrokerEpoch epoch, Instant now) const;
   // The last of the broker's connections has closed: most likely its process is dead. Any sign of life within the grace
   // time, a heartbeat or another one, and nothing has happened. The grace grows with `setup_time`, which its
-  // handshakes took, and when other brokers are disconnected too (docs/decisions/0007).
+  // handshakes took, and when other brokers are disconnected too (docs/dev/decisions/0007).
   void lose_connection(NodeId broker, BrokerEpoch epoch, Instant now, Duration setup_time);
   bool is_disconnected(NodeId broker) const;
   void see(NodeId broker);

@@ -1,5 +1,5 @@
 // What the finished writes of all cores show about one disk: whether it has a backlog, how fast it is, and whether it
-// has operations to spare. See docs/decisions/0025-a-scheduler-for-each-disk.md.
+// has operations to spare. See docs/dev/decisions/0025-a-scheduler-for-each-disk.md.
 #pragma once
 
 #include <cstdint>

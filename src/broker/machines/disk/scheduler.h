@@ -1,7 +1,7 @@
 // Decides when and how the logs on one disk make their writes durable while it has a backlog. Writes wait in the order
 // of their arrival and grow meanwhile. They leave in rounds: the largest of a round are written once, to their
 // segments, and synced as a group; the others go to the journal. A log has at most one write here.
-// See docs/decisions/0025-a-scheduler-for-each-disk.md.
+// See docs/dev/decisions/0025-a-scheduler-for-each-disk.md.
 #pragma once
 
 #include <cstddef>

@@ -1,6 +1,6 @@
 // Decides from signs of life which peers are silent. Each peer is expected once per probe interval, and its limit grows
 // with its round trip time and its recent delays. Time in which this process did not run is not counted against anyone.
-// Pure; memory and tick() are linear in the number of peers. See docs/decisions/0012.
+// Pure; memory and tick() are linear in the number of peers. See docs/dev/decisions/0012.
 #pragma once
 
 #include <cstdint>

@@ -1,5 +1,5 @@
 // A broker's side of its lease: until when no other broker has taken over its partitions, and in which topics it may
-// acknowledge writes before they are replicated. Pure; one per broker. See docs/decisions/0012.
+// acknowledge writes before they are replicated. Pure; one per broker. See docs/dev/decisions/0012.
 #pragma once
 
 #include <cstddef>

@@ -1,6 +1,6 @@
 // A voter's side of the leases. Every voter stores each broker's acks=1 topics, so that a new active controller knows
 // them even for a broker that is silent already. Pure; memory is linear in the registered brokers. See
-// docs/decisions/0012.
+// docs/dev/decisions/0012.
 #pragma once
 
 #include <map>

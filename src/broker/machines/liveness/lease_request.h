@@ -1,4 +1,5 @@
-// What a broker sends each voter to renew its lease; docs/formats/wire.md has the bytes. See docs/decisions/0012.
+// What a broker sends each voter to renew its lease; docs/dev/formats/wire.md has the bytes. See
+// docs/dev/decisions/0012.
 #pragma once
 
 #include <cstddef>

@@ -1,6 +1,6 @@
 // Decides on the active controller which brokers are known to run: those that respond to the probes of another unfenced
 // broker, by its latest report. A report counts until its sender has been silent for a little over a second. Pure; one
-// per term of the controller. See docs/decisions/0012.
+// per term of the controller. See docs/dev/decisions/0012.
 #pragma once
 
 #include <map>

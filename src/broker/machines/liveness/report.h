@@ -1,5 +1,6 @@
-// What the probes between Highwater nodes carry; docs/formats/wire.md has the bytes. A probe connection is known by its
-// client id. Only on such a connection does ApiVersions list the feature, and only a node that lists it gets probes.
+// What the probes between Highwater nodes carry; docs/dev/formats/wire.md has the bytes. A probe connection is known by
+// its client id. Only on such a connection does ApiVersions list the feature, and only a node that lists it gets
+// probes.
 #pragma once
 
 #include <cstddef>

@@ -5,7 +5,7 @@
 //   - the controller and those brokers outnumber the silent ones.
 //
 // Brokers report only peers that have announced support for probes, so an Apache broker is never named. Pure; one per
-// term of the controller. See docs/decisions/0012.
+// term of the controller. See docs/dev/decisions/0012.
 #pragma once
 
 #include <map>

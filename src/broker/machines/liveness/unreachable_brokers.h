@@ -1,6 +1,6 @@
 // Decides on the active controller which brokers still run, but cannot be reached by the others. A broker is
 // unreachable when all other reporting brokers, at least two, have found it silent for `agreement_time`. It is
-// reachable again when fewer than half of them have done so for five times `floor`. Pure. See docs/decisions/0012.
+// reachable again when fewer than half of them have done so for five times `floor`. Pure. See docs/dev/decisions/0012.
 #pragma once
 
 #include <map>

@@ -1,5 +1,5 @@
-// Checks the batches of a mirror append (docs/formats/wire.md#mirror-appends). Like a follower, it reads only headers
-// and checksums: the source's leader has validated the records.
+// Checks the batches of a mirror append (docs/dev/formats/wire.md#mirror-appends). Like a follower, it reads only
+// headers and checksums: the source's leader has validated the records.
 #pragma once
 
 #include <cstdint>

@@ -1,5 +1,5 @@
 // What a node remembers of its clock from one run to the next, so that a start with a clock that is far ahead counts as
-// a jump (docs/decisions/0010). Pure.
+// a jump (docs/dev/decisions/0010). Pure.
 //
 // A long stop looks the same as a wrong clock. So the doubt ends after an hour of running, which short runs add up to.
 #pragma once

@@ -1,4 +1,5 @@
-// Decides whether a log is sound, and what is to be done to its files. Pure. Rules: docs/formats/log.md#lost-records.
+// Decides whether a log is sound, and what is to be done to its files. Pure. Rules:
+// docs/dev/formats/log.md#lost-records.
 #pragma once
 
 #include <cstdint>
@@ -97,7 +98,7 @@ struct RunVerdict {
   // Otherwise the broker registers as stopped uncleanly, so that the controller compares logs before it elects one.
   bool is_complete() const { return ends == Ends::known && lists_all; }
 };
-// Rules: docs/formats/log-directory.md#files-of-the-last-run.
+// Rules: docs/dev/formats/log-directory.md#files-of-the-last-run.
 RunVerdict decide_run(const RunEvidence& evidence);
 
 // verdict_text.cc. The cause, for people. `path` is that of the segment if the evidence has one, else of the folder.

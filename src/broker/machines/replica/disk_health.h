@@ -1,5 +1,5 @@
 // Decides whether one log directory can be written, from the outcome of its writes and of test writes. Time is counted
-// in ticks, so a pause of this process is no stall. Pure. See docs/decisions/0008.
+// in ticks, so a pause of this process is no stall. Pure. See docs/dev/decisions/0008.
 #pragma once
 
 #include <cstdint>

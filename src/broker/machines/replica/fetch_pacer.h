@@ -1,5 +1,5 @@
 // When a follower that has unsynced records sends its next fetch to one leader, and how long that fetch may wait there
-// (docs/decisions/0026). Pure.
+// (docs/dev/decisions/0026). Pure.
 //
 // A fetch reports how far the logs are committed, and a parked one cannot be recalled. So the follower waits for a sync
 // that it expects soon, and lets a fetch park only briefly while one is overdue.

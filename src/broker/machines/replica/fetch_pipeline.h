@@ -1,4 +1,4 @@
-// The rules of pipelined fetches between one core of a follower and one leader (docs/decisions/0040). Pure.
+// The rules of pipelined fetches between one core of a follower and one leader (docs/dev/decisions/0040). Pure.
 #pragma once
 
 #include <cstddef>

@@ -29,7 +29,8 @@
 
 namespace highwater::replica {
 
-// How long a follower's fetch waits for records before a new high watermark alone completes it (docs/decisions/0008).
+// How long a follower's fetch waits for records before a new high watermark alone completes it
+// (docs/dev/decisions/0008).
 inline constexpr Duration watermark_delay = Duration::from_ms(50);
 
 class FetchWait {

@@ -1,4 +1,4 @@
-// Where the records of one partition's read come from (docs/decisions/0004).
+// Where the records of one partition's read come from (docs/dev/decisions/0004).
 #pragma once
 
 #include <cstdint>

@@ -1,5 +1,5 @@
 // The one decision of every recovery: what a partition consists of, given what its replicas, its backups and the bucket
-// still hold (docs/decisions/0028-one-recovery-plan.md). Pure. All ranges are [begin, end).
+// still hold (docs/dev/decisions/0028-one-recovery-plan.md). Pure. All ranges are [begin, end).
 #pragma once
 
 #include <cstddef>

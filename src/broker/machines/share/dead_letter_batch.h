@@ -1,5 +1,5 @@
-// Builds one uncompressed batch of dead letters (docs/formats/share-state.md#dead-letters). Owns its input, so it may
-// run on a worker. Kafka: ShareGroupDLQStateManager.topicProduceData, ShareGroupDLQRecordFetcher.
+// Builds one uncompressed batch of dead letters (docs/dev/formats/share-state.md#dead-letters). Owns its input, so it
+// may run on a worker. Kafka: ShareGroupDLQStateManager.topicProduceData, ShareGroupDLQRecordFetcher.
 #pragma once
 
 #include <cstddef>

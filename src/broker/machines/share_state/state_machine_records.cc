@@ -1,4 +1,4 @@
-// The records of `__share_group_state` (docs/formats/share-state.md). Written and loaded records are applied alike.
+// The records of `__share_group_state` (docs/dev/formats/share-state.md). Written and loaded records are applied alike.
 #include <algorithm>
 #include <utility>
 

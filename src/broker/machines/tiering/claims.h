@@ -1,7 +1,7 @@
 // A claim is a random id that a broker first records in `__remote_log_metadata` and then writes to the store. So a
 // claim in the store that the metadata lacks comes from a copy of the cluster. Its record also names the store's
 // marker, which was written before it. Like a fence, it is a segment without objects that is started and deleted in one
-// batch; its topic does not exist (docs/formats/tiered-storage.md).
+// batch; its topic does not exist (docs/dev/formats/tiered-storage.md).
 //
 // A stopped original writes no claims, so the metadata also has notes of the log directories on which the cluster runs.
 // A note is recorded like a claim, but never written to the store. All its content is in its id, and their order does

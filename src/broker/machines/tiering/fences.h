@@ -1,6 +1,6 @@
 // A fence lowers the Standing of the segments that it names. It is written to `__remote_log_metadata` as a segment
 // without objects that is started and deleted in one batch, so Apache Kafka is not affected by it
-// (docs/formats/tiered-storage.md).
+// (docs/dev/formats/tiered-storage.md).
 //
 // A request may arrive at any time after its sender has given up. So the deletion of a segment that a replica could
 // still come to rely on is recorded only after a fence for it has been read back. A fence that is late deletes nothing.

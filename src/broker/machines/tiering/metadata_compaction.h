@@ -1,5 +1,5 @@
 // Finds the records that must be appended to a partition of `__remote_log_metadata` before those below an offset, the
-// cut, can be removed (docs/formats/tiered-storage.md). Pure.
+// cut, can be removed (docs/dev/formats/tiered-storage.md). Pure.
 //
 // It keeps what a reader of the whole log knows, and what one knows who begins at the cut. A pass returns the records
 // by which the two differ. Others write meanwhile, so passes are repeated. After one that returns nothing, both readers

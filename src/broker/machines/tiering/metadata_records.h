@@ -1,4 +1,4 @@
-// The records of `__remote_log_metadata` and its partitioner (docs/formats/tiered-storage.md). Kafka:
+// The records of `__remote_log_metadata` and its partitioner (docs/dev/formats/tiered-storage.md). Kafka:
 // RemoteLogMetadataSerde, RemoteLogMetadataTopicPartitioner.
 #pragma once
 

@@ -1,4 +1,4 @@
-// The small files that `highwater dev` writes outside its log directories (docs/formats/log-directory.md).
+// The small files that `highwater dev` writes outside its log directories (docs/dev/formats/log-directory.md).
 #pragma once
 
 #include <optional>

@@ -1,5 +1,5 @@
 // Compares the wall clock with what the node's last run has recorded in the manifests of its log directories
-// (docs/decisions/0010). Without a record, as on a node that is no broker, the clock is believed.
+// (docs/dev/decisions/0010). Without a record, as on a node that is no broker, the clock is believed.
 #pragma once
 
 #include <cstdint>

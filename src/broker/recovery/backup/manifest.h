@@ -1,5 +1,5 @@
 // `highwater-backup`, the last file that a backup gets: whose backup it is, and what it holds. Pure.
-// Format: docs/formats/backup.md.
+// Format: docs/dev/formats/backup.md.
 #pragma once
 
 #include <cstddef>

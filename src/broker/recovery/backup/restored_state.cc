@@ -75,7 +75,7 @@ Result<std::string> unknown_end_line(io::Host& host, const std::string& folder) 
   return engine::next_offset_line(std::min(last_base, INT64_MAX / 2) + skipped_offsets) + "\n";
 }
 
-// Broker epoch 0 makes the directory an older copy (docs/formats/log-directory.md), so that a replica which was
+// Broker epoch 0 makes the directory an older copy (docs/dev/formats/log-directory.md), so that a replica which was
 // assigned to it after the backup counts as lost and not as new.
 Result<void> mark_as_older(io::Host& host, const std::string& directory, const Manifest& manifest) {
   const std::string list_path = engine::join_path(directory, engine::replica_list_name);

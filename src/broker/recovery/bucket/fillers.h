@@ -1,5 +1,5 @@
 // Makes the remote segments of a recovery plan into a log that consumers can pass: the offsets that no segment has get
-// segments of transaction markers (docs/formats/tiered-recovery.md).
+// segments of transaction markers (docs/dev/formats/tiered-recovery.md).
 #pragma once
 
 #include <cstddef>

@@ -1,6 +1,6 @@
 // Watches one core's writes to each log directory. While a directory hangs or is full, its replicas leave their
 // leaderships and in-sync sets to brokers that can write. They return as any follower does, by catching up. See
-// docs/decisions/0008. Destroy it before its ReplicaManager.
+// docs/dev/decisions/0008. Destroy it before its ReplicaManager.
 #pragma once
 
 #include <cstddef>

@@ -1,6 +1,6 @@
 // Produce: records to the leaders of their partitions.
 // v7 zstd · v8 errors per record (KIP-467) · v9 flexible · v10 leader hint (KIP-951) · v13 topic ids (KIP-516)
-// A mirror append is this request with `acks` of our own (docs/formats/wire.md#mirror-appends).
+// A mirror append is this request with `acks` of our own (docs/dev/formats/wire.md#mirror-appends).
 #include <absl/container/flat_hash_map.h>
 #include <absl/container/inlined_vector.h>
 #include <fmt/format.h>

@@ -45,7 +45,7 @@ NodeId replica_of(const FetchRequest& request, std::int16_t version) {
   return api::fetch_has_replica_state(version) ? request.replica_state.replica_id : request.replica_id;
 }
 
-// docs/formats/wire.md, "Fetching ahead".
+// docs/dev/formats/wire.md, "Fetching ahead".
 bool reads_ahead(const FetchRequest& request, std::int16_t version) {
   return request.can_fetch_ahead && replica_of(request, version) >= 0;
 }
@@ -226,7 +226,7 @@ bool knows_isolation(const FetchRequest& request) {
   return request.isolation_level == read_uncommitted_level || request.isolation_level == read_committed_level;
 }
 
-// Whether a follower should get a new high watermark at once (docs/decisions/0008).
+// Whether a follower should get a new high watermark at once (docs/dev/decisions/0008).
 bool needs_watermark(const FetchRequest& request, const RequestContext& context) {
   return context.doors.settings->fetch.by_rack || request.topics.empty() || request.topics.front().partitions.empty() ||
          request.topics.front().partitions.front().high_watermark != replica::deferrable_watermark;
@@ -258,7 +258,7 @@ engine::ReadOptions read_options(const FetchRequest& request, NodeId replica, Re
           .reservation = &context.fetch_lease};
 }
 
-// docs/formats/wire.md, "Pipelined fetches".
+// docs/dev/formats/wire.md, "Pipelined fetches".
 void prepare_pipelined(const FetchRequest& request, const FetchSession& session, engine::ReadOptions& options,
                        RequestContext& context) {
   const std::uint64_t in_flight = session.bytes_in_flight(static_cast<std::uint64_t>(request.received_bytes));

@@ -1,5 +1,5 @@
 // ListGroups: all groups that this broker coordinates. v3 flexible · v4 states (KIP-518) · v5 types (KIP-848)
-// Highwater's own fields add the topics of each group (docs/formats/topic-use.md).
+// Highwater's own fields add the topics of each group (docs/dev/formats/topic-use.md).
 #include <string>
 #include <utility>
 #include <vector>

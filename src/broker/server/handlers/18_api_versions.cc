@@ -89,7 +89,7 @@ void add_features(const RequestContext& context, ApiVersionsResponse& response) 
   response.finalized_features_epoch = at_controller ? context.image->features_offset() : context.image->offset();
 }
 
-// On a probe connection of another node, where ApiVersions is also the probe itself (docs/decisions/0012).
+// On a probe connection of another node, where ApiVersions is also the probe itself (docs/dev/decisions/0012).
 void serve_probe(RequestContext& context, ApiVersionsResponse& response) {
   // A throttled probe would look like silence.
   if (context.peer.quotas &&

@@ -34,7 +34,7 @@ WantedLogs wanted_logs(const DescribeLogDirsRequest& request) {
   return wanted;
 }
 
-// docs/formats/wire.md
+// docs/dev/formats/wire.md
 std::int64_t remote_size_of(const engine::LogDescription& log) {
   if (!log.is_tiered) return -1;
   return log.remote_bytes.has_value() ? static_cast<std::int64_t>(*log.remote_bytes) : -2;
@@ -58,7 +58,7 @@ Directory describe(const engine::DirectoryDescription& from, const DescribeLogDi
   return directory;
 }
 
-// docs/formats/wire.md
+// docs/dev/formats/wire.md
 void add_faults(const engine::Faults& faults, std::vector<Directory>& directories) {
   using api::DirectoryFault;
   // Then it explains why the node cannot write, and the others may have lacked space long ago.

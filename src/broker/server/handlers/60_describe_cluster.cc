@@ -102,7 +102,7 @@ std::optional<DescribeClusterResponse> refuse_at_controller(const RequestContext
                  std::string(api::error_text(api::ErrorCode::cluster_authorization_failed)));
 }
 
-// docs/formats/wire.md
+// docs/dev/formats/wire.md
 api::ErrorCode add_node_faults(const RequestContext& context, DescribeClusterResponse& response) {
   if (!context.allows(Operation::describe, Resource::cluster, cluster_resource))
     return api::ErrorCode::cluster_authorization_failed;
@@ -112,7 +112,7 @@ api::ErrorCode add_node_faults(const RequestContext& context, DescribeClusterRes
   return api::ErrorCode::none;
 }
 
-// docs/formats/wire.md
+// docs/dev/formats/wire.md
 void add_own_node(const RequestContext& context, DescribeClusterResponse& response) {
   auto& node = response.node.emplace();
   node.node_id = context.doors.settings->node_id;

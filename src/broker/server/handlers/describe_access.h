@@ -1,5 +1,5 @@
 // Highwater's own fields of DescribeCluster: the client's login, the authorizer's settings, and what the directory says
-// about users and groups (docs/formats/wire.md).
+// about users and groups (docs/dev/formats/wire.md).
 #pragma once
 
 #include "broker/server/network/request_context.h"

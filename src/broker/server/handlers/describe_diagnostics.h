@@ -1,4 +1,4 @@
-// The parts of DescribeCluster that report client activity, log lines and metrics (docs/formats/wire.md).
+// The parts of DescribeCluster that report client activity, log lines and metrics (docs/dev/formats/wire.md).
 #pragma once
 
 #include "broker/server/network/request_context.h"

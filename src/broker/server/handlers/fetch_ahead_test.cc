@@ -1,4 +1,4 @@
-// The leader's side of fetching ahead (docs/formats/wire.md).
+// The leader's side of fetching ahead (docs/dev/formats/wire.md).
 #include <doctest/doctest.h>
 
 #include <memory>

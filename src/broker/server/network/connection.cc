@@ -17,7 +17,7 @@
 namespace highwater::server {
 namespace {
 
-constexpr std::size_t pipelined_fetches_max = 32;  // docs/formats/wire.md
+constexpr std::size_t pipelined_fetches_max = 32;  // docs/dev/formats/wire.md
 
 // The default request.timeout.ms of Kafka's clients.
 constexpr Duration response_time_max = Duration::from_seconds(30);

@@ -201,7 +201,7 @@ bool is_locked(const std::filesystem::path& root) {
   return has_owner;
 }
 
-// See docs/formats/journal.md. While a broker runs, its segments are complete in the page cache.
+// See docs/dev/formats/journal.md. While a broker runs, its segments are complete in the page cache.
 void warn_of_journals(std::string_view files) {
   std::set<std::filesystem::path> roots;
   std::error_code ignored;

@@ -1,7 +1,7 @@
 // Carries out the file operations of one core on one volume, and counts what it refuses. The file thread does
 // everything that has a path. Reads, syncs and ordinary writes go to a ring if there is one, or else to a thread pool,
 // and overlap either way. Beside other volumes it is isolated: it uses neither a ring nor the reactor's worker, which
-// all volumes would share (docs/decisions/0002).
+// all volumes would share (docs/dev/decisions/0002).
 #pragma once
 
 #include <memory>

@@ -1,6 +1,6 @@
-// Lets the thread of an event loop make calls that are nearly always quick, but may block (docs/decisions/0002). The
-// thread gives up the loop for the call, and if the call takes long, the standby thread runs the loop until it returns.
-// Go's scheduler treats system calls in the same way. Only one of the two threads has the loop at a time.
+// Lets the thread of an event loop make calls that are nearly always quick, but may block (docs/dev/decisions/0002).
+// The thread gives up the loop for the call, and if the call takes long, the standby thread runs the loop until it
+// returns. Go's scheduler treats system calls in the same way. Only one of the two threads has the loop at a time.
 #pragma once
 
 #include <pthread.h>

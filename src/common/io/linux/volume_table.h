@@ -17,7 +17,7 @@
 
 namespace highwater::io {
 
-// Which calls on a volume's files the event loop makes itself (docs/decisions/0002).
+// Which calls on a volume's files the event loop makes itself (docs/dev/decisions/0002).
 enum class LoopAccess : std::uint8_t {
   unguarded,  // not a node: small reads and writes, even if they block
   guarded,    // reads that need no disk; and small writes, during which the standby thread can take the loop

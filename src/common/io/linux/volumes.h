@@ -1,4 +1,4 @@
-// The file systems that this core writes to, and how far their syncs can be trusted (docs/decisions/0003).
+// The file systems that this core writes to, and how far their syncs can be trusted (docs/dev/decisions/0003).
 #pragma once
 
 #include <sys/types.h>

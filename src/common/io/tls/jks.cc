@@ -1,4 +1,4 @@
-// Java's JKS format, which OpenSSL cannot read. The layout is in docs/formats/jks.md.
+// Java's JKS format, which OpenSSL cannot read. The layout is in docs/dev/formats/jks.md.
 #include <openssl/crypto.h>
 #include <openssl/sha.h>
 #include <openssl/x509.h>

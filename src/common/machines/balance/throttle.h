@@ -1,6 +1,6 @@
 // Replication throttles for reassignments (KIP-73), as edits of Kafka's own configuration keys. Each edit leaves a mark
 // in the brokers' default configuration, so that whoever comes later can remove exactly what was added. The facts are
-// in the marks' names, because DescribeConfigs hides the values of unknown keys. See docs/formats/metadata-log.md.
+// in the marks' names, because DescribeConfigs hides the values of unknown keys. See docs/dev/formats/metadata-log.md.
 #pragma once
 
 #include <cstdint>

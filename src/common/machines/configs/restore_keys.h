@@ -1,4 +1,4 @@
-// The settings that a topic has while `highwater tiered restore` creates it (docs/formats/tiered-recovery.md). They
+// The settings that a topic has while `highwater tiered restore` creates it (docs/dev/formats/tiered-recovery.md). They
 // come with CreateTopics, so that no replica ever has a log that begins at 0, and can only be removed afterwards.
 #pragma once
 

@@ -1,5 +1,5 @@
 // Features in the registrations of Highwater's nodes that tell the controller what a node's file says about new topics
-// (docs/formats/wire.md). They are never finalized.
+// (docs/dev/formats/wire.md). They are never finalized.
 #pragma once
 
 #include <string_view>

@@ -1,5 +1,5 @@
-// What clients have done recently, as a node reports it (docs/formats/wire.md#client-activity). Counts are totals over
-// `Report::window`. Names are the clients' own text: escape them before they reach a terminal or a page.
+// What clients have done recently, as a node reports it (docs/dev/formats/wire.md#client-activity). Counts are totals
+// over `Report::window`. Names are the clients' own text: escape them before they reach a terminal or a page.
 #pragma once
 
 #include <compare>

@@ -1,4 +1,4 @@
-// The codes of Highwater's own fields about users and groups in DescribeCluster (docs/formats/wire.md).
+// The codes of Highwater's own fields about users and groups in DescribeCluster (docs/dev/formats/wire.md).
 #pragma once
 
 #include <cstddef>

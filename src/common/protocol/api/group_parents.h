@@ -1,4 +1,4 @@
-// Highwater's own question in the principals of DescribeCluster (docs/formats/wire.md).
+// Highwater's own question in the principals of DescribeCluster (docs/dev/formats/wire.md).
 #pragma once
 
 #include <string_view>

@@ -1,5 +1,5 @@
 // A restored topic has a new id, so a reader that stores ids would take it for a recreated one. Its lineage says which
-// topics it continues, and up to which offsets (docs/formats/backup.md#the-lineage-of-a-restored-topic). Pure.
+// topics it continues, and up to which offsets (docs/dev/formats/backup.md#the-lineage-of-a-restored-topic). Pure.
 #pragma once
 
 #include <cstdint>

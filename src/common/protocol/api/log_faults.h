@@ -1,4 +1,5 @@
-// What a Highwater broker reports in DescribeLogDirs on request; see docs/formats/wire.md. The numbers are on the wire.
+// What a Highwater broker reports in DescribeLogDirs on request; see docs/dev/formats/wire.md. The numbers are on the
+// wire.
 #pragma once
 
 #include <cstdint>

@@ -1,4 +1,4 @@
-// What brokers and clients agree on for mirrors that keep offsets; see docs/formats/wire.md#mirror-appends.
+// What brokers and clients agree on for mirrors that keep offsets; see docs/dev/formats/wire.md#mirror-appends.
 #pragma once
 
 #include <cstddef>

@@ -1,4 +1,4 @@
-// How a mirror has a topic's tail cut off; see docs/formats/mirror.md#truncation.
+// How a mirror has a topic's tail cut off; see docs/dev/formats/mirror.md#truncation.
 #pragma once
 
 #include <string_view>

@@ -1,4 +1,4 @@
-// The metadata of a sink's own commit, which says how far it has read (docs/formats/connect.md#offsets).
+// The metadata of a sink's own commit, which says how far it has read (docs/dev/formats/connect.md#offsets).
 #pragma once
 
 #include <cstdint>

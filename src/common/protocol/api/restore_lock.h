@@ -1,4 +1,4 @@
-// `highwater topic restore` writes with mirror appends; see docs/formats/backup.md#restoring-a-topic.
+// `highwater topic restore` writes with mirror appends; see docs/dev/formats/backup.md#restoring-a-topic.
 #pragma once
 
 #include <string_view>

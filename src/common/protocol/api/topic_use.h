@@ -1,4 +1,4 @@
-// What brokers and tools agree on to find the users of a topic; see docs/formats/topic-use.md.
+// What brokers and tools agree on to find the users of a topic; see docs/dev/formats/topic-use.md.
 #pragma once
 
 #include <cstdint>

@@ -1,5 +1,5 @@
 // The headers by which sinks recognize the records of a repair, and the bounds of a read that replaces a table's rows.
-// See docs/formats/connectors.md. Pure.
+// See docs/dev/formats/connectors.md. Pure.
 //
 // A replacement begins with a truncate event, so a consumer that knows only Debezium's events ends with the right rows.
 // Its end needs a record that is harmless to such a consumer: the table's latest event, if need be a second time.

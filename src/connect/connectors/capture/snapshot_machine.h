@@ -1,6 +1,6 @@
 // The incremental snapshots of a source: it reads tables again while the stream goes on, for signals and for rows
 // without events. It owns the requests, their retries, the marks of a replacement, and the order of rows against the
-// stream. It is given the time, and does I/O only through the reader and the context. See docs/decisions/0042.
+// stream. It is given the time, and does I/O only through the reader and the context. See docs/dev/decisions/0042.
 //
 // - No row is sent after an event that its query has not seen, unless the event is of another row.
 // - Otherwise a chunk waits until the stream has reached the end of its query, so that no older event follows its rows.

@@ -1,6 +1,6 @@
 // What an event means for a captured table: what to send, what to read again, and whether a gap remains. Pure.
 //
-// A source first heals. Where it cannot, it stops only if a copy is declared; see docs/decisions/0030.
+// A source first heals. Where it cannot, it stops only if a copy is declared; see docs/dev/decisions/0030.
 #pragma once
 
 #include <cstdint>

@@ -1,5 +1,5 @@
 // The source tables that a copy's rows come from, and what a change of one of them may do to a row. No I/O.
-// docs/decisions/0031-origins-of-rows.md has the design.
+// docs/dev/decisions/0031-origins-of-rows.md has the design.
 #pragma once
 
 #include <cstddef>

@@ -1,5 +1,5 @@
-// The gaps that a task stores where it cannot know whether a table is right; see docs/formats/origins.md. All calls are
-// for put().
+// The gaps that a task stores where it cannot know whether a table is right; see docs/dev/formats/origins.md. All calls
+// are for put().
 #pragma once
 
 #include <cstdint>

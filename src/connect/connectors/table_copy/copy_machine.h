@@ -1,6 +1,6 @@
 // A member of every sink that keeps tables. It has the target write the changes of each batch in order, and decides
 // what waits, what is skipped and what is a gap. It has no clock and does no I/O but through the target and the
-// context. docs/decisions/0041-copy-machine.md has the design.
+// context. docs/dev/decisions/0041-copy-machine.md has the design.
 //
 // - Each change of an accepted batch is written, replaced by a later one of its row, waiting, or reported.
 // - No offset is committed beyond a waiting change or an unfinished removal, so none of this state is stored.

@@ -50,7 +50,7 @@ struct Instance {
 // Tells whose offsets are valid while both instances are stopped: the new one's from `starting` to `returning`.
 enum class Phase : std::uint8_t { none, preparing, stopping, starting, moved, returning, resuming };
 
-// The new cluster stores it before the steps of each phase; see docs/formats/connect-migration.md.
+// The new cluster stores it before the steps of each phase; see docs/dev/formats/connect-migration.md.
 struct Progress {
   Phase phase = Phase::none;
   std::string state;                     // that the connector gets where it arrives

@@ -1,5 +1,5 @@
-// Keeps the former defaults of a connector that is older than a change of the defaults. docs/formats/connect.md says
-// how they are stored.
+// Keeps the former defaults of a connector that is older than a change of the defaults. docs/dev/formats/connect.md
+// says how they are stored.
 #pragma once
 
 #include <string>

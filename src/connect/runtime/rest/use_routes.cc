@@ -1,4 +1,4 @@
-// GET /highwater/uses: the topics of all connectors and of the worker itself (docs/formats/topic-use.md).
+// GET /highwater/uses: the topics of all connectors and of the worker itself (docs/dev/formats/topic-use.md).
 #include <fmt/core.h>
 
 #include "common/foundation/base/text.h"
@@ -34,7 +34,7 @@ ApiResult<ClusterTopics> list_cluster_topics(const Api& api) {
   return ClusterTopics{cluster->id, {topics->begin(), topics->end()}};
 }
 
-// From its state (docs/formats/mirror.md). A topic that was promoted or failed over is no longer the mirror's.
+// From its state (docs/dev/formats/mirror.md). A topic that was promoted or failed over is no longer the mirror's.
 ApiResult<> add_mirrored_topics(const Api& api, Dependent& mirror) {
   HW_ASSIGN(const auto offsets, or_status(503, api.environment().offsets.read(mirror.name)));
   for (const auto& [id, entry] : offsets) {

@@ -1,5 +1,5 @@
 // Decides where the topics of a source of change events end after whole transactions of its database
-// (docs/decisions/0046-cuts.md). Pure.
+// (docs/dev/decisions/0046-cuts.md). Pure.
 //
 // The records between two boundaries form a span. A boundary is stated once its span and all earlier ones are
 // acknowledged and committed, with the offsets of exactly those records. Listed ends supply what the task has not

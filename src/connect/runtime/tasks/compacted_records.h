@@ -1,5 +1,6 @@
 // Gives the change events that Debezium's format cannot keep in a compacted topic a form that lasts there. A suffix
-// after a key makes it unique for the broker, and leaves its value for a deserializer. See docs/formats/connectors.md.
+// after a key makes it unique for the broker, and leaves its value for a deserializer. See
+// docs/dev/formats/connectors.md.
 #pragma once
 
 #include <cstdint>

@@ -1,5 +1,5 @@
-// The key schemas that a sink's tasks have seen, among the sources' offsets; see docs/formats/origins.md. The calls may
-// block.
+// The key schemas that a sink's tasks have seen, among the sources' offsets; see docs/dev/formats/origins.md. The calls
+// may block.
 #pragma once
 
 #include <cstdint>

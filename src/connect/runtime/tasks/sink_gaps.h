@@ -1,5 +1,5 @@
-// The gaps of a sink's tables, among the sources' offsets, where they outlast its tasks; see docs/formats/origins.md.
-// The calls may block.
+// The gaps of a sink's tables, among the sources' offsets, where they outlast its tasks; see
+// docs/dev/formats/origins.md. The calls may block.
 #pragma once
 
 #include <functional>

@@ -1,6 +1,6 @@
 // Keeps a sink from skipping records or reusing offsets when its topics or its group change. A group's offsets do not
 // name the topic's id, and vanish with the topic, so each commit is also stored in the worker's offset store; see
-// docs/formats/connect.md. An instance serves one task. Its calls may block.
+// docs/dev/formats/connect.md. An instance serves one task. Its calls may block.
 #pragma once
 
 #include <cstdint>

@@ -1,6 +1,6 @@
 // Bounds the history in a capture source's topics: it creates them with compaction, knows which are compacted, and
 // removes the records before an old truncate event. No reader depends on that removal, so its failures are only logged.
-// See docs/decisions/0047, and docs/formats/connect.md for what it stores. The calls may block.
+// See docs/dev/decisions/0047, and docs/dev/formats/connect.md for what it stores. The calls may block.
 #pragma once
 
 #include <cstdint>

@@ -1,5 +1,5 @@
 // A truncate event has no key, so Kafka does not order it against the records of other partitions. A source's runner
-// tells the sinks that order in a header; see docs/formats/origins.md.
+// tells the sinks that order in a header; see docs/dev/formats/origins.md.
 #pragma once
 
 #include <highwater/runtime.h>

@@ -1,5 +1,5 @@
-// The tables that have got each partition's records, among the sources' offsets; see docs/formats/origins.md. Only the
-// task that has a partition changes its entries, unless the sink has left its topic. The calls may block.
+// The tables that have got each partition's records, among the sources' offsets; see docs/dev/formats/origins.md. Only
+// the task that has a partition changes its entries, unless the sink has left its topic. The calls may block.
 #pragma once
 
 #include <cstdint>

@@ -1,4 +1,4 @@
-// The records of MirrorMaker's topics and its source offsets; see docs/formats/mirror-maker.md. Pure.
+// The records of MirrorMaker's topics and its source offsets; see docs/dev/formats/mirror-maker.md. Pure.
 #pragma once
 
 #include <cstdint>

@@ -1,5 +1,5 @@
 // An object that writes, reads or needs topics, and the report in which a service lists its own
-// (docs/formats/topic-use.md). Pure.
+// (docs/dev/formats/topic-use.md). Pure.
 #pragma once
 
 #include <compare>

@@ -1,5 +1,5 @@
 // What writes, reads or needs each topic, who owns it, and whether it may be deleted
-// (docs/decisions/0033-one-map-of-use.md). Pure; toolkit/usage/survey.h collects the evidence.
+// (docs/dev/decisions/0033-one-map-of-use.md). Pure; toolkit/usage/survey.h collects the evidence.
 #pragma once
 
 #include <cstddef>

@@ -59,7 +59,7 @@ def text_of(uuid: bytes) -> str:
 
 
 def segment_records(topic_id: bytes, number: int) -> list[bytes]:
-    """The start and the end of the upload of one offset (docs/formats/tiered-storage.md)."""
+    """The start and the end of the upload of one offset (docs/dev/formats/tiered-storage.md)."""
     identity = bytes([len(TOPIC) + 1]) + TOPIC.encode() + topic_id + struct.pack(">ib", 0, 0) + (number + 1).to_bytes(16) + b"\0"
     return [b"\1\0\0" + identity + struct.pack(">qqiqqbiqbibbb", number, number, 1, 0, 0, 2, 0, number, 0, SIZE, 0, 0, 0),
             b"\1\1\0" + identity + struct.pack(">iqbbb", 1, 0, 0, 1, 0)]

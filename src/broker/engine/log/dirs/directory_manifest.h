@@ -1,5 +1,5 @@
 // The manifest of a log directory: its list of replicas, and in the same file the lines that count only with a valid
-// checksum. Earlier releases skip those. Pure. Format: docs/formats/log-directory.md#highwater-replicas.
+// checksum. Earlier releases skip those. Pure. Format: docs/dev/formats/log-directory.md#highwater-replicas.
 #pragma once
 
 #include <cstdint>

@@ -1,5 +1,5 @@
 // Replays the journal of one log directory into its segments, and removes it. Runs before recovery, while no log of the
-// directory is open, and may be interrupted and repeated. Rules: docs/formats/journal.md.
+// directory is open, and may be interrupted and repeated. Rules: docs/dev/formats/journal.md.
 #pragma once
 
 #include <cstddef>

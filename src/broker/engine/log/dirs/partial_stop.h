@@ -1,5 +1,5 @@
 // A clean stop that could not close some logs, and so left no marker. Format:
-// docs/formats/log-directory.md#a-stop-with-refused-logs.
+// docs/dev/formats/log-directory.md#a-stop-with-refused-logs.
 #pragma once
 
 #include <string>

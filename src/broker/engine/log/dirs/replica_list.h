@@ -1,7 +1,7 @@
 // The file `highwater-replicas` of one log directory: the replicas that were created there, with their topic ids. It
 // tells a folder that was lost from one that was never created, also before any checkpoint names the log. Rewritten at
 // each start and appended to afterwards, also when a replica is removed. directory_manifest.h has its other lines.
-// Format: docs/formats/log-directory.md.
+// Format: docs/dev/formats/log-directory.md.
 #pragma once
 
 #include <cstddef>

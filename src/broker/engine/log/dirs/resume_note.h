@@ -1,5 +1,5 @@
 // Says that a log may be older than another copy of its partition. The directory's manifest holds it until the replica
-// has led or caught up (docs/formats/log.md#resume-notes).
+// has led or caught up (docs/dev/formats/log.md#resume-notes).
 #pragma once
 
 #include "common/foundation/base/ids.h"

@@ -1,5 +1,5 @@
 // The notes that excuse the outdated files of an interrupted start. Rules:
-// docs/formats/log-directory.md#files-of-the-last-run.
+// docs/dev/formats/log-directory.md#files-of-the-last-run.
 #pragma once
 
 #include <array>

@@ -1,6 +1,6 @@
 // The journal of one core and log directory: one write and one sync make the small appends of many logs durable. It
-// only writes; engine/log/dirs/journal_replay.h reads it at the next start. See docs/formats/journal.md. Where cores
-// share the files (journal_group.h), the others only forward their logs' calls (journal_link.h).
+// only writes; engine/log/dirs/journal_replay.h reads it at the next start. See docs/dev/formats/journal.md. Where
+// cores share the files (journal_group.h), the others only forward their logs' calls (journal_link.h).
 //
 // A block takes what arrived while the one before it was written, and never waits for more.
 // Blocks go to the current one of two files. When that is full or old, the files change roles. The logs with entries in

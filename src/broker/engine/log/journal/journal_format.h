@@ -1,4 +1,4 @@
-// The names and bytes of the journal's files. No I/O. Format: docs/formats/journal.md.
+// The names and bytes of the journal's files. No I/O. Format: docs/dev/formats/journal.md.
 #pragma once
 
 #include <array>

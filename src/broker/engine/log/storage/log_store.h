@@ -1,5 +1,5 @@
 // One log on the disk: segments in Kafka's format with their indexes, the leader epoch checkpoint and producer
-// snapshots (docs/formats/log.md). It executes what machines/log decides, on the log's core, for a Partition or the
+// snapshots (docs/dev/formats/log.md). It executes what machines/log decides, on the log's core, for a Partition or the
 // MetadataLog. Kafka: UnifiedLog, LocalLog.
 //
 //   append() ─► tail (memory) ─► one write per turn and segment ─► written_end ─► journal or fdatasync ─► durable_end

@@ -1,5 +1,5 @@
-// Detects frozen and unreachable nodes (docs/decisions/0012). Runs the probes of this node and, if silent brokers are
-// to be replaced early, the leases and the fencing. Used on core 0.
+// Detects frozen and unreachable nodes (docs/dev/decisions/0012). Runs the probes of this node and, if silent brokers
+// are to be replaced early, the leases and the fencing. Used on core 0.
 #pragma once
 
 #include <cstdint>

@@ -1,5 +1,5 @@
 // Probes one node over a connection of its own and feeds the responses to a FailureDetector. Only a probe that hangs
-// is silence: a refused or closed connection shows that the host is reachable, and is left to docs/decisions/0007.
+// is silence: a refused or closed connection shows that the host is reachable, and is left to docs/dev/decisions/0007.
 // A node that does not announce support gets nothing after the handshake. Used on core 0.
 #pragma once
 

@@ -1,5 +1,5 @@
 // Batches of the metadata log and of its snapshots: control records (leader change, voters, snapshot header and footer)
-// and metadata records. One batch is atomic. Formats: docs/formats/metadata-log.md.
+// and metadata records. One batch is atomic. Formats: docs/dev/formats/metadata-log.md.
 #pragma once
 
 #include <cstdint>

@@ -1,6 +1,6 @@
 // Gives up what a controller's metadata log has lost. The directory is set aside, and a new one holds the sound part as
 // a snapshot that ends beyond the lost offsets. The other voters therefore elect this one, and all nodes fetch that
-// snapshot. The node must be stopped. docs/formats/metadata-log.md, "Accepting a loss".
+// snapshot. The node must be stopped. docs/dev/formats/metadata-log.md, "Accepting a loss".
 #pragma once
 
 #include <cstdint>

@@ -1,7 +1,7 @@
 // `highwater-voter-checkpoint`: a second record of what a controller has told its peers, with a checksum. It lies
 // beside
 // `__cluster_metadata-0`, so that a start notices when that directory is missing, cut short or an older copy. Used on
-// core 0. Format: docs/formats/metadata-log.md.
+// core 0. Format: docs/dev/formats/metadata-log.md.
 #pragma once
 
 #include <cstdint>

@@ -1,6 +1,6 @@
 // Whether a leader's log holds what this broker knows as committed. Controllers that were emptied or restored keep
 // their cluster id and use offsets and epochs again, so Raft's own rules would truncate the broker's copy or continue
-// it with unrelated records. Used on core 0. docs/formats/metadata-log.md, "Controllers that lost metadata".
+// it with unrelated records. Used on core 0. docs/dev/formats/metadata-log.md, "Controllers that lost metadata".
 #pragma once
 
 #include <cstdint>

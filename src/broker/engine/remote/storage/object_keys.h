@@ -1,4 +1,4 @@
-// The names of a remote segment's objects, as Aiven's plug-in has them (docs/formats/tiered-storage.md).
+// The names of a remote segment's objects, as Aiven's plug-in has them (docs/dev/formats/tiered-storage.md).
 #pragma once
 
 #include <cstdint>

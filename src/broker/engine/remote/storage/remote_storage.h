@@ -1,4 +1,4 @@
-// Segments in an object store, in the format of Aiven's plug-in (docs/formats/tiered-storage.md). One per core. It
+// Segments in an object store, in the format of Aiven's plug-in (docs/dev/formats/tiered-storage.md). One per core. It
 // knows nothing of __remote_log_metadata. Every call ends in bounded time, and its task may be destroyed at any point,
 // but must not be resumed after this is destroyed. Errors name the object.
 #pragma once

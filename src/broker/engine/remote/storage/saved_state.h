@@ -1,5 +1,5 @@
 // What the store holds beside the segments, so that a cluster can be restored from it: the settings and log starts of
-// tiered topics, the offsets of groups, and who has taken a topic's objects over (docs/formats/tiered-recovery.md).
+// tiered topics, the offsets of groups, and who has taken a topic's objects over (docs/dev/formats/tiered-recovery.md).
 // Keys are without the configured prefix.
 #pragma once
 

@@ -1,5 +1,5 @@
 // Saved state in a bucket that refuses to replace an object. Beside KEY.json it then has versions, KEY/NUMBER.json,
-// and the object with the latest time counts (docs/formats/tiered-recovery.md). Keys have their prefix.
+// and the object with the latest time counts (docs/dev/formats/tiered-recovery.md). Keys have their prefix.
 #pragma once
 
 #include <cstdint>

@@ -1,5 +1,5 @@
 // Carries out Partition::EndCheck for one core, so that no leader gives out an offset that the bucket has
-// (docs/decisions/0028-one-recovery-plan.md).
+// (docs/dev/decisions/0028-one-recovery-plan.md).
 //
 //   first append ─► running ── the bucket ends at or before the log, or does not answer ──► done
 //                      │ it reaches further                                                  ▲

@@ -1,5 +1,5 @@
 // Notes when each compacted replica of one core was last in the ISR, in memory and in the file `highwater-in-sync` of
-// its folder (docs/formats/log.md). After a restart or a change of leader, that shows that the replica cannot have
+// its folder (docs/dev/formats/log.md). After a restart or a change of leader, that shows that the replica cannot have
 // missed a tombstone (catch_up.h). A note states a fact about the partition's history, so an old one is still true, and
 // a lost one only costs a copy of the log. Owned by the Fetcher.
 #pragma once

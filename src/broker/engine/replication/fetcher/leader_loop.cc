@@ -320,7 +320,7 @@ io::Task<void> LeaderLoop::call(Exchange& exchange) {
   request.max_bytes = options.response_bytes_max;
   exchange.number = session_.fill(request);
   if (session_.is_pipelined()) limit_window(request);
-  // Without consumers here, a new high watermark may wait for the next records (docs/decisions/0008).
+  // Without consumers here, a new high watermark may wait for the next records (docs/dev/decisions/0008).
   const bool has_consumers = consumer_seen_.has_value() && reactor_.now() - *consumer_seen_ < consumer_memory;
   if (!has_consumers && !request.topics.empty())
     request.topics.front().partitions.front().high_watermark = replica::deferrable_watermark;

@@ -4,9 +4,9 @@
 //
 // A partition that fails rests alone, outside of the session; pauses begin short, for after an election the metadata of
 // leader and follower are only moments apart. If the leader reads ahead, a fetch names both the log end and the
-// committed end (docs/decisions/0026). Otherwise the offset that is asked for is committed here, except far behind the
-// leader's watermark (log::may_ask_behind). On a long link, several fetches are in flight (pipelined.cc).
-// Owned by the Fetcher. Kafka: AbstractFetcherThread, ReplicaFetcherThread, RemoteLeaderEndPoint.
+// committed end (docs/dev/decisions/0026). Otherwise the offset that is asked for is committed here, except far behind
+// the leader's watermark (log::may_ask_behind). On a long link, several fetches are in flight (pipelined.cc). Owned by
+// the Fetcher. Kafka: AbstractFetcherThread, ReplicaFetcherThread, RemoteLeaderEndPoint.
 #pragma once
 
 #include <absl/container/node_hash_map.h>

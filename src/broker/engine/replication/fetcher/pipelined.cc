@@ -1,4 +1,4 @@
-// Several fetches in flight on a long link (docs/decisions/0040).
+// Several fetches in flight on a long link (docs/dev/decisions/0040).
 #include <algorithm>
 #include <memory>
 #include <utility>

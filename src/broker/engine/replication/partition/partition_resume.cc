@@ -1,5 +1,5 @@
 // Where a leader continues to write if its log may be older than another copy of the partition
-// (docs/decisions/0028-one-recovery-plan.md). engine/remote/tiering/log_resumer.h compares it with remote storage.
+// (docs/dev/decisions/0028-one-recovery-plan.md). engine/remote/tiering/log_resumer.h compares it with remote storage.
 #include <algorithm>
 #include <string>
 #include <string_view>

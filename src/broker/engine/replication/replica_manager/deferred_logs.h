@@ -1,6 +1,6 @@
 // The logs of one core that a start leaves closed, because the manifest of their directory has them as they are. Each
 // is opened when a request needs it, the others in the background. Opening is the same as at any start, so a log is
-// checked before it leads, follows, or takes or serves a record. Reasons: docs/decisions/0027-lazy-opening.md.
+// checked before it leads, follows, or takes or serves a record. Reasons: docs/dev/decisions/0027-lazy-opening.md.
 #pragma once
 
 #include <absl/container/flat_hash_map.h>

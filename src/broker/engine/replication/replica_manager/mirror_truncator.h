@@ -1,4 +1,4 @@
-// Cuts the tail off a leader's log, for a mirror that takes over a topic; see docs/formats/mirror.md#truncation.
+// Cuts the tail off a leader's log, for a mirror that takes over a topic; see docs/dev/formats/mirror.md#truncation.
 // To the followers this is an unclean election: the leader epoch is newer than the tail, so each finds the divergence,
 // however long it has been away.
 #pragma once

@@ -1,5 +1,5 @@
 // Drives the ReplicaTrust of one core's suspect replicas until they are sound again: gives it metadata and time, and
-// carries out its answers (docs/formats/log.md).
+// carries out its answers (docs/dev/formats/log.md).
 #pragma once
 
 #include <functional>

@@ -1,5 +1,5 @@
 // How far the tables had a partition's records. The worker stores that with the group's offsets, outside the catalog,
-// so a task can tell that a table has lost commits; see docs/formats/connectors.md.
+// so a task can tell that a table has lost commits; see docs/dev/formats/connectors.md.
 #pragma once
 
 #include <cstdint>

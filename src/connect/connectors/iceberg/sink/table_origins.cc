@@ -1,4 +1,4 @@
-// The part of TableWriter that knows the origins of rows, and removes those of one; see docs/formats/origins.md.
+// The part of TableWriter that knows the origins of rows, and removes those of one; see docs/dev/formats/origins.md.
 #include <fmt/core.h>
 
 #include <algorithm>

@@ -1,5 +1,5 @@
 // How far a connector has written its topics to a branch of a table. Each of its snapshots has the offsets of all
-// partitions. A table property repeats the latest ones, because snapshots expire; see docs/formats/connectors.md.
+// partitions. A table property repeats the latest ones, because snapshots expire; see docs/dev/formats/connectors.md.
 #pragma once
 
 #include <compare>

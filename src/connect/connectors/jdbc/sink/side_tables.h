@@ -1,5 +1,5 @@
 // What the sink stores about the origins of a table's rows: a line in its comment, and the list, a table with the
-// origin of each key. A removal also has a temporary table with its marks. See docs/formats/origins.md. No I/O.
+// origin of each key. A removal also has a temporary table with its marks. See docs/dev/formats/origins.md. No I/O.
 #pragma once
 
 #include <cstdint>

@@ -10,7 +10,7 @@
 namespace highwater::connect::jdbc_source {
 
 inline constexpr std::int64_t max_time_ms = INT64_MAX / 1000 - 86'400'000;  // has microseconds in any zone
-// Members of an offset with what a reader keeps to notice rows below it; see docs/formats/connectors.md.
+// Members of an offset with what a reader keeps to notice rows below it; see docs/dev/formats/connectors.md.
 inline constexpr char storage_member[] = "highwater.storage";
 inline constexpr char samples_member[] = "highwater.samples";
 inline constexpr char server_member[] = "highwater.server.start";

@@ -1,6 +1,6 @@
 // The records of the schema history topic, and the choice of those that lead to an offset; see
-// docs/formats/connectors.md. Each record names its predecessor, so records that a failed task left behind, duplicates
-// and gaps are all recognized. Pure.
+// docs/dev/formats/connectors.md. Each record names its predecessor, so records that a failed task left behind,
+// duplicates and gaps are all recognized. Pure.
 #pragma once
 
 #include <cstddef>

@@ -1,4 +1,4 @@
-// Places in the binlog, and the connector's offset; see docs/formats/connectors.md. Pure.
+// Places in the binlog, and the connector's offset; see docs/dev/formats/connectors.md. Pure.
 #pragma once
 
 #include <compare>

@@ -60,7 +60,8 @@ WHERE attrelid = {} AND attnum = {} AND octet_length(expression) <= 500 AND NOT 
   SELECT FROM pg_catalog.pg_depend WHERE refclassid IN ('pg_proc'::regclass, 'pg_operator'::regclass)
     AND ((classid, objid) = ('pg_attrdef'::regclass, d.oid) OR (classid, objid, objsubid) = ('pg_class'::regclass, attrelid, attnum))))";
 
-// The generated columns that the events lack, with what a reader needs to compute them (docs/formats/connectors.md).
+// The generated columns that the events lack, with what a reader needs to compute them
+// (docs/dev/formats/connectors.md).
 TaskResult<std::vector<capture::ColumnInfo>> unpublished_columns(postgres::Connection& connection,
                                                                  const Relation& relation, const Attributes& attributes,
                                                                  std::map<std::int64_t, std::string>& collations) {

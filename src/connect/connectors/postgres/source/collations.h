@@ -9,7 +9,7 @@
 
 namespace highwater::connect::postgres_source {
 
-// With the names of docs/formats/connectors.md. By the numbers of those columns of a table that differ from the
+// With the names of docs/dev/formats/connectors.md. By the numbers of those columns of a table that differ from the
 // database, which has the number 0.
 TaskResult<std::map<std::int64_t, std::string>> read_collation_names(postgres::Connection& connection,
                                                                      std::uint32_t table);

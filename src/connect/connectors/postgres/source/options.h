@@ -13,8 +13,8 @@
 
 namespace highwater::connect::postgres_source {
 
-// The first differs from Debezium's in a few cases; see docs/formats/connectors.md. Other bytes mean other partitions,
-// so a connector keeps its format.
+// The first differs from Debezium's in a few cases; see docs/dev/formats/connectors.md. Other bytes mean other
+// partitions, so a connector keeps its format.
 enum class KeyFormat : std::uint8_t { unknown, first, debezium };
 
 struct Options : capture::Options {

@@ -1,4 +1,4 @@
-// The id of the document for a record's key; docs/formats/connector-types.md has the format. Pure.
+// The id of the document for a record's key; docs/dev/formats/connector-types.md has the format. Pure.
 #pragma once
 
 #include <string>

@@ -1,5 +1,5 @@
-// The journal's part in a log (docs/decisions/0003): a small write is durable once the journal has it, and the segment
-// is synced later.
+// The journal's part in a log (docs/dev/decisions/0003): a small write is durable once the journal has it, and the
+// segment is synced later.
 #include <cstdint>
 #include <memory>
 #include <utility>

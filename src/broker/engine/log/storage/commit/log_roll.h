@@ -1,5 +1,6 @@
-// The rolls of one log (docs/formats/log.md). A new segment begins in memory, and gets its file once the previous one
-// is complete. That one is then sealed: its indexes, the producer snapshot at its end and the epochs become durable.
+// The rolls of one log (docs/dev/formats/log.md). A new segment begins in memory, and gets its file once the previous
+// one is complete. That one is then sealed: its indexes, the producer snapshot at its end and the epochs become
+// durable.
 //
 // Recovery, Apache Kafka's too, rebuilds those files only from the segment with the recovery point on. So a segment is
 // sealed in the background only while every stored recovery point lies below its end; otherwise the roll waits for it.

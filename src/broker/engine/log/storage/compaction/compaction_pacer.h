@@ -1,5 +1,5 @@
 // Slows a compaction pass down while appends wait for its disk, but less the further the log has outgrown its
-// compaction. See docs/decisions/0025-a-scheduler-for-each-disk.md.
+// compaction. See docs/dev/decisions/0025-a-scheduler-for-each-disk.md.
 #pragma once
 
 #include <cstdint>

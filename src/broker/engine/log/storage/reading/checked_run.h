@@ -1,6 +1,6 @@
 // A run is the answer to a large read of a segment, found and checked on a reader thread: a place in the file, whose
-// pages the check has brought into the cache (docs/decisions/0004). It ends before the first fault, and says nothing
-// about it.
+// pages the check has brought into the cache (docs/dev/decisions/0004). It ends before the first fault, and says
+// nothing about it.
 #pragma once
 
 #include <cstdint>

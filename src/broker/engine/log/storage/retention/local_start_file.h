@@ -1,4 +1,4 @@
-// The file that records the local start of a tiered log (docs/formats/log.md). Without it, segments that local
+// The file that records the local start of a tiered log (docs/dev/formats/log.md). Without it, segments that local
 // retention has removed could not be told from lost ones.
 //
 // The file's name ends in `.deleted`. Apache Kafka and older versions therefore remove it before they change the log.

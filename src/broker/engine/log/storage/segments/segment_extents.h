@@ -1,5 +1,5 @@
 // Gaps are normal in a compacted log, so its batches cannot show that a closed segment was cut, lost or replaced by an
-// older copy. Such a log keeps the size and the successor of each closed segment in a file (docs/formats/log.md).
+// older copy. Such a log keeps the size and the successor of each closed segment in a file (docs/dev/formats/log.md).
 //
 // The file's name ends in `.deleted`. Apache Kafka and older versions therefore remove it before they change the log.
 #pragma once
