@@ -326,6 +326,10 @@ SqlResult<void> Engine::check_new_name(const Statement& statement) const {
     if (defined.size() < limit || defined.contains(statement.name)) return {};
     return invalid(fmt::format("There may be at most {} {}. Drop one first.", limit, plural), statement.position);
   };
+  if ((defines_source(statement) || statement.kind == StatementKind::create_view) &&
+      catalog_.indexes.contains(statement.name))
+    return invalid(ErrorCause::duplicate_source, quote_identifier(statement.name) + " is the name of an index.",
+                   statement.position);
   if (defines_source(statement)) return check_room(catalog_.sources, max_sources, "streams and tables");
   if (statement.kind == StatementKind::create_view) return check_room(catalog_.views, max_plain_views, "plain views");
   if (statement.kind == StatementKind::create_schema) return check_room(catalog_.schemas, max_schemas, "schemas");

@@ -391,7 +391,7 @@ SqlResult<Applied> Engine::rename_view(const Statement& statement) {
   }
   const Renaming renaming(name, catalog_.schema_of(name), statement.value);
   const std::string& new_name = renaming.new_name();
-  if (catalog_.has_relation(new_name))
+  if (catalog_.has_relation(new_name) || catalog_.indexes.contains(new_name))
     return invalid(ErrorCause::duplicate_source, quote_identifier(new_name) + " already exists.");
   if (catalog_.schema_of(new_name) != catalog_.schema_of(name))
     return invalid("RENAME cannot change the schema of a view.");

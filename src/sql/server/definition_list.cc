@@ -23,6 +23,7 @@ std::string_view definition_kind(const Statement& statement) {
   if (statement.kind == Kind::insert_select) return "query";
   if (statement.kind == Kind::create_view) return "view";
   if (statement.kind == Kind::create_schema) return "schema";
+  if (statement.kind == Kind::create_index) return "index";
   return statement.source_kind == SourceKind::table ? "table" : "stream";
 }
 
@@ -33,7 +34,8 @@ std::set<std::string> needed_definitions(const Statement& statement, const Catal
   DefinedFunctions called = statement.query ? functions_called_by(*statement.query, catalog) : DefinedFunctions();
   find_called(statement.body, catalog.functions, called);
   for (const auto& [name, function] : called) ids.insert("function " + name);
-  if (statement.kind == Kind::insert_select) ids.insert("source " + statement.name);
+  if (statement.kind == Kind::insert_select || statement.kind == Kind::create_index)
+    ids.insert("source " + statement.name);
   for (const NameUse& input : statement.inputs) ids.insert("source " + input.name);
   if (!statement.schema.empty()) ids.insert("schema " + statement.schema);
   return ids;
@@ -64,6 +66,7 @@ class DefinitionLister {
       HW_TRY(add(shape.statement, "VIEW " + quote_identifier(shape.name), engine_.source_owner(shape.name)));
     }
     for (const auto& [id, query] : engine_.queries()) HW_TRY(add_query(query));
+    for (const auto& [name, index] : engine_.catalog().indexes) HW_TRY(add_index(*index));
     Json list = Json::array();
     for (const std::string& id : std::vector(ids_)) HW_TRY(append(id, list));
     return list;
@@ -97,6 +100,15 @@ class DefinitionLister {
       entry->add("topic", source->topic);
       if (source->derived && engine_.query_of(source->name) == nullptr) omit(*entry, "its query was terminated");
     }
+    return {};
+  }
+
+  // An edit of its view may end it before its removal runs.
+  SqlResult<void> add_index(const Index& index) {
+    const Json* view = find_source(index.view);
+    if (view == nullptr || view->contains("omitted")) return {};
+    const std::string schema = engine_.catalog().schema_of(index.view);
+    HW_TRY(add(index.statement(schema), "INDEX IF EXISTS " + quoted_index_name(index, schema), ""));
     return {};
   }
 
@@ -173,7 +185,8 @@ class DefinitionLister {
 
 Json identify_definition(const Statement& statement, const std::string& query_id, const Catalog& catalog) {
   const std::string_view kind = definition_kind(statement);
-  const std::string& name = statement.kind == Kind::insert_select ? query_id : statement.name;
+  std::string name = statement.kind == Kind::insert_select ? query_id : statement.name;
+  if (statement.kind == Kind::create_index) name = full_index_name(statement);
   const bool is_source =
       creates_source(statement.kind) || statement.kind == Kind::alter_source || statement.kind == Kind::create_view;
   Json json = Json::object({{"id", fmt::format("{} {}", is_source ? "source" : kind, name)},
@@ -183,6 +196,14 @@ Json identify_definition(const Statement& statement, const std::string& query_id
   Json& needs = json.add("needs", Json::array());
   for (const std::string& id : needed_definitions(statement, catalog)) needs.push(id);
   return json;
+}
+
+std::string full_index_name(const Statement& create) {
+  return (create.schema.empty() ? "" : create.schema + '.') + index_name_of(create);
+}
+
+std::string quoted_index_name(const Index& index, const std::string& schema) {
+  return (schema.empty() ? "" : quote_identifier(schema) + '.') + quote_identifier(index.name);
 }
 
 Properties overrides_of(const PersistentQuery& query, const Session& session) {

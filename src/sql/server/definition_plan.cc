@@ -13,6 +13,7 @@
 #include "sql/server/errors.h"
 #include "sql/server/statement_match.h"
 #include "sql/server/statements.h"
+#include "sql/syntax/index_clause.h"
 
 namespace highwater::sql {
 namespace {
@@ -44,12 +45,12 @@ struct DefinitionChange {
 SqlResult<void> check_is_definition(const Statement& statement) {
   const Kind kind = statement.kind;
   if (creates_source(kind) || kind == Kind::alter_source || kind == Kind::insert_select || kind == Kind::create_type ||
-      kind == Kind::create_function || kind == Kind::create_view || kind == Kind::create_schema)
+      kind == Kind::create_function || kind == Kind::create_view || kind == Kind::create_schema ||
+      kind == Kind::create_index)
     return {};
   return invalid(
-      "Only definitions can be applied: CREATE STREAM, TABLE, VIEW, MATERIALIZED VIEW, SCHEMA, TYPE and FUNCTION, "
-      "ALTER ... ADD "
-      "COLUMN, and INSERT INTO ... SELECT, with SET and DEFINE.",
+      "Only definitions can be applied: CREATE STREAM, TABLE, VIEW, MATERIALIZED VIEW, INDEX, SCHEMA, TYPE and "
+      "FUNCTION, ALTER ... ADD COLUMN, and INSERT INTO ... SELECT, with SET and DEFINE.",
       statement.position);
 }
 
@@ -74,6 +75,7 @@ class DefinitionComparer {
     if (statement.kind == Kind::create_type) return compare_type(statement);
     if (statement.kind == Kind::create_function) return compare_function(statement);
     if (statement.kind == Kind::create_view) return compare_view(statement);
+    if (statement.kind == Kind::create_index) return compare_index(statement);
     if (statement.kind == Kind::create_schema)
       return engine().catalog().schemas.contains(statement.name) ? DefinitionChange()
                                                                  : validated("create", {{statement}});
@@ -149,6 +151,22 @@ class DefinitionComparer {
     if (!views.contains(statement.name)) return validated("create", {{statement}});
     if (normalized(views.at(statement.name)->shape->statement) == normalized(statement.text)) return DefinitionChange();
     return validated("replace", {replacing(statement)});
+  }
+
+  // The name of another view's index is refused as taken.
+  SqlResult<DefinitionChange> compare_index(Statement statement) {
+    statement.conditional = false;
+    const auto& indexes = engine().catalog().indexes;
+    const auto found = indexes.find(full_index_name(statement));
+    if (found == indexes.end() || found->second->view != statement.name) return validated("create", {{statement}});
+    const Index existing = *found->second;
+    std::vector<std::string> columns;
+    for (const ColumnDefinition& column : statement.columns)
+      if (std::ranges::count(columns, column.name) == 0) columns.push_back(column.name);
+    if (existing == Index{existing.name, existing.view, columns, statement.index->is_unique, statement.index->is_hash})
+      return DefinitionChange();
+    HW_ASSIGN(Statement drop, parse_statement({"DROP INDEX " + quoted_index_name(existing, statement.schema) + ';'}));
+    return validated("recreate", {{std::move(drop)}, {statement}});
   }
 
   SqlResult<DefinitionChange> compare_alter(const Statement& statement, const Source& existing) {
@@ -340,11 +358,13 @@ class DefinitionPlanner {
     const PersistentQuery* query = creates_source(statement.kind) ? before.query_of(statement.name) : nullptr;
     if (before.queries().contains(declared.query_id)) query = &before.queries().at(declared.query_id);
     const bool exists =
-        query != nullptr || (statement.kind != Kind::insert_select && before.catalog().has_relation(statement.name));
+        query != nullptr || (statement.kind != Kind::insert_select && statement.kind != Kind::create_index &&
+                             before.catalog().has_relation(statement.name));
     entry.add("action", change ? change->action : exists ? "replace" : "create");
     entry.add("owner", statement.kind == Kind::create_type       ? before.type_owner(statement.name)
                        : statement.kind == Kind::create_function ? before.function_owner(statement.name)
                        : statement.kind == Kind::create_schema   ? before.schema_owner(statement.name)
+                       : statement.kind == Kind::create_index    ? ""
                                                                  : before.source_owner(statement.name));
     entry.add("checked", change.has_value());
     entry.add("script", declared.script);

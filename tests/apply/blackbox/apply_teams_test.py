@@ -194,6 +194,20 @@ acls:
         site.apply(exported)
         self.assertEqual(site.export("--scope", "a.*").count("statements:"), 5)
 
+    def test_an_index_is_applied_exported_and_pruned(self) -> None:
+        site = self.site("sql-server")
+        views = ("scope: a.*\nsql: |\n  CREATE TABLE a_rows (id INT PRIMARY KEY, n INT, m INT) WITH (KAFKA_TOPIC='a.rows', VALUE_FORMAT='JSON', PARTITIONS=1);\n"
+                 "  CREATE MATERIALIZED VIEW a_all WITH (KAFKA_TOPIC='a.all') AS SELECT * FROM a_rows;\n")
+        indexed = views + "  CREATE INDEX by_n ON a_all (n);\n  CREATE INDEX ON a_all (m DESC);\n"
+        self.assertEqual(signs(site.apply(indexed))[2:], ["+ index BY_N", "+ index A_ALL_M_IDX"])
+        self.assertEqual(site.apply(indexed), "No changes.\n")
+        self.assertEqual(signs(site.apply(indexed.replace("(n);", "(n, m);"))), ["~ index BY_N"])
+        exported = site.export()
+        self.assertIn("CREATE INDEX BY_N ON A_ALL (N, M);", exported)
+        self.assertEqual(site.apply(exported), "No changes.\n")
+        self.assertEqual(sorted(signs(site.apply(views, "--prune", "sql", "--yes"))), ["- index A_ALL_M_IDX", "- index BY_N"])
+        self.assertNotIn("INDEX", site.export())
+
     def test_an_export_names_what_it_leaves_out_and_needs_only_a_prefix(self) -> None:
         site = self.site("registry", "connect", "sql-server")
         site.apply("topics: {a.t: {config: {retention.ms: 5}}, b.t: {}}\nusers: {ann: {password: secret}}\n"

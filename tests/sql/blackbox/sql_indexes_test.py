@@ -127,7 +127,8 @@ class Indexes(PostgresTest, ResultsTest):
         self.assertIn("C22000", client.error)
         client.query("CREATE UNIQUE INDEX named ON small (a, id)")
         for text, code in (("CREATE INDEX named ON small (b)", "42P07"), ("CREATE INDEX ON small (absent)", "42703"), ("CREATE INDEX ON absent (a)", "42P01"),
-                           ("CREATE INDEX ON few (a)", "0A000"), ("CREATE UNIQUE INDEX ON small (a)", "0A000"), ("DROP INDEX absent", "42P01")):
+                           ("CREATE INDEX ON few (a)", "0A000"), ("CREATE UNIQUE INDEX ON small (a)", "0A000"), ("DROP INDEX absent", "42P01"),
+                           ("CREATE VIEW named AS SELECT 1", "42P07"), ("ALTER MATERIALIZED VIEW small RENAME TO named", "42P07")):
             with self.subTest(text):
                 client.exchange(b"Q", text + "\0")
                 self.assertIn(f"C{code}", client.error)
