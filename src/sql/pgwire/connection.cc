@@ -211,15 +211,23 @@ class ServerConnection final : public Connection {
     return {};
   }
 
+  // The same copy as long as they are equal, so that most comparisons are of pointers.
+  const std::shared_ptr<const Properties>& shared_settings() {
+    if (std::exchange(shared_version_, session_.settings_version()) != session_.settings_version() &&
+        *shared_settings_ != session_.settings())
+      shared_settings_ = std::make_shared<const Properties>(session_.settings());
+    return shared_settings_;
+  }
+
   void send_ready() {
     script_.reset();
     skips_to_sync_ = is_cancelled_ = false;
     session_.note_ready();
     if (!session_.is_in_block()) host_.end_transaction();
     prepared_.leave_blocks(session_.depth());
-    if (reported_ != session_.settings()) {
+    if (reported_ != shared_settings()) {
       std::string changes;
-      append_setting_changes(changes, std::exchange(reported_, session_.settings()), session_.settings());
+      append_setting_changes(changes, *std::exchange(reported_, shared_settings()), session_.settings());
       append_recoded(out_, changes, encoding());
     }
     const char status = session_.status();
@@ -422,9 +430,7 @@ class ServerConnection final : public Connection {
 
   void start(Portal& portal, Call::Kind kind, const Transfer& transfer) {
     const Prepared& statement = *portal.statement;
-    if (!call_settings_ || *call_settings_ != session_.settings())
-      call_settings_ = std::make_shared<const Properties>(session_.settings());
-    std::shared_ptr<const Properties> settings = call_settings_;
+    std::shared_ptr<const Properties> settings = shared_settings();
     if (portal.cursor) {
       const auto declared = std::make_shared<Properties>(*settings);
       (*declared)["timezone"] = portal.zone;
@@ -674,8 +680,9 @@ class ServerConnection final : public Connection {
   std::string out_;
   std::optional<Startup> startup_{std::in_place, host_, options_, input_, out_};  // until the login has succeeded
   SessionState session_;
-  Properties reported_;                              // the settings as the client knows them
-  std::shared_ptr<const Properties> call_settings_;  // as of the last call
+  std::shared_ptr<const Properties> shared_settings_ = std::make_shared<const Properties>();
+  std::uint64_t shared_version_ = 0;
+  std::shared_ptr<const Properties> reported_ = shared_settings_;  // as the client knows them
   PreparedObjects prepared_;
   std::optional<Script> script_;
   std::optional<Transfer> transfer_;  // no message is read meanwhile

@@ -45,6 +45,11 @@ ExprPtr make_array(const Value& array, Oid element, Position at) {
 
 }  // namespace
 
+ExprPtr make_tested_constant(const Value& value, Oid type, Position at) {
+  if (kind_of(type) != TypeKind::integer || value.is_null()) return make_constant(value, type, at);
+  return make_expr({.kind = ExprKind::integer_literal, .text = std::to_string(value.as_int()), .position = at});
+}
+
 ExprPtr with_own_type(const ExprPtr& constant, Oid type) {
   const std::string name = type == oids::timestamp ? "TIMESTAMP" : upper_case(type_text(type));
   return make_cast(constant, {.name = name, .position = constant->position});

@@ -67,6 +67,10 @@ bool keeps_type(Oid type, bool has_cast, bool is_compared) {
   return (type == oids::uuid || (type == oids::int2 && has_cast)) && !is_compared;
 }
 
+bool is_compared_at(const TokenList& in, ValuePlace place) {
+  return place == ValuePlace::in_list || in.behind().is_any({"=", "<>", "!="});
+}
+
 std::optional<Oid> take_cast(TokenList& in) {
   const std::size_t start = in.position();
   const std::optional<Oid> type = in.accept("::") ? take_type_name(in) : std::nullopt;
@@ -106,7 +110,7 @@ class ValueReader final : public ClientValues {
   // Set if this reader has caused the cursor's error.
   const std::optional<PgError>& error() const { return error_; }
 
-  ExprPtr parameter(TokenCursor& in, Clause clause, bool is_listed) override {
+  ExprPtr parameter(TokenCursor& in, Clause clause, ValuePlace place) override {
     TokenList& tokens = in.tokens();
     const std::size_t first = tokens.position();
     const std::size_t index = tokens.peek().parameter_index();
@@ -115,7 +119,7 @@ class ValueReader final : public ClientValues {
     std::string spelling;
     const PgResult<ExprPtr> constant = clause == Clause::row_count ? row_count(tokens)
                                        : is_interval               ? interval(tokens, spelling)
-                                                                   : operand(tokens, clause, is_listed);
+                                                                   : operand(tokens, clause, place);
     if (!constant) return fail(in, first, constant.error());
     if (out_.open.size() == open) out_.bound.insert(index);
     return finish(in, first, *constant, std::move(spelling));
@@ -127,17 +131,18 @@ class ValueReader final : public ClientValues {
     PgResult<Constant> text = take_parameter(in.tokens(), oids::text);
     if (text && (kind_of(text->type) != TypeKind::string || (!values_.empty() && text->value.is_null())))
       text = pg_error(sqlstate::not_supported, "This parameter must be a non-NULL text value.");
-    if (!text) return fail(in, first, text.error())->text;
+    if (const PgResult<void> fits = text ? count(text->value) : std::unexpected(text.error()); !fits)
+      return fail(in, first, fits.error())->text;
     const std::string value(values_.empty() ? "x" : text->value.as_string());
     in.postgres()->spell(in.tokens(), first, quote_string(value));
     return value;
   }
 
   // Drivers that write values into the statement use casts that the engine lacks or reads differently.
-  ExprPtr typed_string(TokenCursor& in, bool is_listed) override {
+  ExprPtr typed_string(TokenCursor& in, ValuePlace place) override {
     TokenList& tokens = in.tokens();
     const std::size_t first = tokens.position();
-    const bool is_compared = is_listed || tokens.behind().is_any({"=", "<>", "!="});
+    const bool is_compared = is_compared_at(tokens, place);
     // A command's ARRAY[...] after ELSE would give the column its name, which a cast does not.
     const bool follows_else = tokens.behind().is("else");
     const Token& token = tokens.take();
@@ -174,6 +179,10 @@ class ValueReader final : public ClientValues {
     Expr named = *constant;
     named.position = in.tokens().all()[first].position;
     named.value_name = value_name(in.tokens(), first);
+    // In parentheses, it would be the argument of a call.
+    if (constant->kind == ExprKind::string_literal && first > 0 &&
+        in.tokens().all()[first - 1].is_any({"both", "leading", "trailing"}))
+      spelling = quote_string(constant->text);
     std::vector<ExprPtr> spelled = spelling.empty() ? std::vector{constant} : std::vector<ExprPtr>();
     in.postgres()->spell(in.tokens(), first, std::move(spelling), std::move(spelled));
     return make_expr(std::move(named));
@@ -194,9 +203,10 @@ class ValueReader final : public ClientValues {
     return fits ? PgResult<void>() : std::unexpected(error_in({}, fits.error()));
   }
 
-  PgResult<ExprPtr> node_of(const Constant& constant, Position at, bool has_own_type) {
+  PgResult<ExprPtr> node_of(const Constant& constant, Position at, bool has_own_type, Clause clause = Clause::other) {
     HW_TRY(count(constant.value));
-    const ExprPtr node = make_constant(constant.value, constant.type, at);
+    const ExprPtr node =
+        (clause == Clause::where ? make_tested_constant : make_constant)(constant.value, constant.type, at);
     return has_own_type ? with_own_type(node, constant.type) : node;
   }
 
@@ -272,16 +282,17 @@ class ValueReader final : public ClientValues {
     return with_own_type(make_literal(ExprKind::string_literal, sign < 0 ? "-infinity" : "infinity"), type);
   }
 
-  PgResult<ExprPtr> operand(TokenList& in, Clause clause, bool is_listed) {
+  PgResult<ExprPtr> operand(TokenList& in, Clause clause, ValuePlace place) {
     if (ExprPtr time = infinite_time(in)) return time;
     const Token& token = in.peek();
     const std::size_t first = in.position();
-    const bool is_compared = is_listed || in.behind().is_any({"=", "<>", "!="});
+    const bool is_compared = is_compared_at(in, place);
     HW_ASSIGN(const Constant constant, take_parameter(in));
     if (constant.type == oids::unspecified) return make_column("", fmt::format("${}", token.parameter_index() + 1));
     const bool has_own_type = keeps_type(constant.type, in.position() > first + 1, is_compared);
     if (options_.parameters != Parameters::open || clause != Clause::where || !may_stay_open(constant.type))
-      return node_of(constant, token.position, has_own_type);
+      return node_of(constant, token.position, has_own_type, clause);
+    HW_TRY(count(constant.value));
     HW_ASSIGN(const ExprPtr null, node_of({constant.type, {}}, token.position, has_own_type));
     out_.open.push_back({token.parameter_index(), constant.type, has_own_type});
     return make_call(parameter_function,
@@ -359,7 +370,7 @@ ExprPtr constant_for(const OpenParameter& open, const Binding& binding) {
   PgResult<Value> value = given.bytes ? decode_value(*given.bytes, declared, given.format, binding.zone) : Value();
   if (value && open.type != declared) value = widened_value(*value, declared, open.type);
   if (!value) return nullptr;
-  const ExprPtr constant = make_constant(*value, open.type, {});
+  const ExprPtr constant = make_tested_constant(*value, open.type, {});
   return open.keeps_type ? with_own_type(constant, open.type) : constant;
 }
 

@@ -112,6 +112,7 @@ TEST_CASE("each of PostgreSQL's own forms is the same query in a command") {
        "SELECT a IN ('a', 'b'''), a NOT IN (b, 'it''s'), a IN (CAST('1' AS INTEGER)), a = ANY(ARRAY[]) FROM t"},
       {"SELECT $4, '2 hours'::interval, $$a'b$$, a->>'k'::text, a->$2, $5 FROM t",
        "SELECT INTERVAL '1 day', INTERVAL '2 hours', 'a''b', a->>'k', a->'it''s', TO_BYTES('AA==', 'base64') FROM t"},
+      {"SELECT a = ANY($3) = true, @b,\u00a0c\u00a0FROM t", "SELECT a IN ('a', 'b''') = true, @b, c FROM t"},
       {"SELECT a SIMILAR TO $2, a ILIKE $2, trim(BOTH $2 FROM a) FROM t LIMIT $1 + 1 OFFSET $1",
        "SELECT a SIMILAR TO 'it''s', a ILIKE 'it''s', trim(BOTH 'it''s' FROM a) FROM t LIMIT 8 OFFSET 7"}};
   for (const auto& one : cases) {
@@ -129,7 +130,7 @@ TEST_CASE("only the parameters in WHERE stay open") {
   const ParsedStatement query =
       parsed("SELECT $1 FROM t WHERE a IN (SELECT $1) AND k = $2 LIMIT $3", binding, {Parameters::open}).value();
   CHECK(query.bound == std::set<std::size_t>{0, 2});
-  CHECK(to_sql(constants_for(query.open, binding).value()) == "CAST('2' AS INTEGER)");
+  CHECK(to_sql(constants_for(query.open, binding).value()) == "2");
 }
 
 TEST_CASE("an error in a command points into the client's text") {
@@ -144,6 +145,8 @@ TEST_CASE("a parameter counts towards the statement's length at each use") {
   const Binding binding{{oids::text}, {{std::string(max_statement_bytes / 2, 'a')}}};
   CHECK(parsed("SELECT $1", binding));
   CHECK(parsed("SELECT $1, $1", binding).error().code == sqlstate::program_limit);
+  CHECK(parsed("SELECT a SIMILAR TO $1, a SIMILAR TO $1", binding).error().code == sqlstate::program_limit);
+  CHECK(parsed("SELECT 1 WHERE a IN ($1, $1)", binding, {Parameters::open}).error().code == sqlstate::program_limit);
 }
 
 }  // namespace

@@ -126,6 +126,7 @@ void SessionState::note_ready() {
 
 void SessionState::reset() {
   const Properties before = std::exchange(settings_, initial_);
+  ++settings_version_;
   lasting_ = initial_;
   committed_.reset();
   if (is_in_block())
@@ -204,6 +205,7 @@ void SessionState::leave_block() {
   lasting_["transaction_isolation"] = lasting_.at("default_transaction_isolation");
   lasting_["transaction_read_only"] = lasting_.at("default_transaction_read_only");
   settings_ = lasting_;
+  ++settings_version_;
 }
 
 PgResult<void> SessionState::add_savepoint(TokenList& in) {
@@ -230,6 +232,7 @@ PgResult<void> SessionState::roll_back(std::size_t savepoint) {
   savepoints_.resize(savepoint + 1);
   const Savepoint& target = savepoints_.back();
   settings_ = target.settings;
+  ++settings_version_;
   lasting_ = target.lasting;
   has_failed_ = false;
   return refuse_to_undo(target.changes);
@@ -299,6 +302,7 @@ PgResult<void> SessionState::assign(const std::string& name, const std::optional
   HW_ASSIGN(std::string checked, value ? check_setting(name, *value) : initial_.at(name));
   HW_TRY(check_mode_change(name, checked));
   settings_[name] = std::move(checked);
+  ++settings_version_;
   if (!is_in_block() && !committed_) committed_ = lasting_;
   if (scope == Scope::session) lasting_[name] = settings_[name];
   if (!is_in_block() && name == "default_transaction_read_only" && scope == Scope::session)

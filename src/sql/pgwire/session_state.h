@@ -40,6 +40,8 @@ class SessionState {
   explicit SessionState(const Properties& initial) : initial_(initial), settings_(initial), lasting_(initial) {}
 
   const Properties& settings() const { return settings_; }
+  // Grows whenever they may have changed.
+  std::uint64_t settings_version() const { return settings_version_; }
   // The engine's query properties.
   const Properties& properties() const { return properties_; }
   void set_properties(Properties properties) { properties_ = std::move(properties); }
@@ -108,6 +110,7 @@ class SessionState {
 
   Properties initial_;
   Properties settings_;
+  std::uint64_t settings_version_ = 1;
   Properties lasting_;                   // without those of SET LOCAL
   std::optional<Properties> committed_;  // outside a block: `lasting_` before the first SET since ReadyForQuery
   std::vector<Savepoint> savepoints_;    // the first is BEGIN

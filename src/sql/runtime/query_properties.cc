@@ -2,6 +2,8 @@
 
 #include <fmt/core.h>
 
+#include <array>
+
 #include "common/foundation/base/whole_number.h"
 #include "common/http/message.h"
 #include "sql/catalog/catalog.h"
@@ -114,13 +116,13 @@ std::span<const PropertyRule> property_rules() { return rules; }
 SqlResult<const PropertyRule*> find_property(std::string_view name) {
   if (name.starts_with(streams_prefix)) name.remove_prefix(streams_prefix.size());
   if (name == "consumer.auto.offset.reset") name = "auto.offset.reset";
-  std::vector<std::string_view> names;
-  for (const std::span<const PropertyRule> table : {property_rules(), std::span<const PropertyRule>(request_rules)}) {
-    for (const PropertyRule& rule : table) {
+  const std::array tables{property_rules(), std::span<const PropertyRule>(request_rules)};
+  for (const std::span<const PropertyRule> table : tables)
+    for (const PropertyRule& rule : table)
       if (has_name(rule, name)) return &rule;
-      names.push_back(rule.name);
-    }
-  }
+  std::vector<std::string_view> names;
+  for (const std::span<const PropertyRule> table : tables)
+    for (const PropertyRule& rule : table) names.push_back(rule.name);
   return invalid(
       fmt::format("'{:.200}' is not a query property. SHOW PROPERTIES lists them.{}", name, suggest_name(name, names)));
 }

@@ -7,6 +7,7 @@
 #include <functional>
 #include <utility>
 
+#include "common/foundation/base/random.h"
 #include "common/foundation/base/whole_number.h"
 #include "common/foundation/crypto/secrets.h"
 #include "sql/pgwire/catalog/system_catalog.h"
@@ -17,7 +18,7 @@
 #include "sql/runtime/spill_file.h"
 #include "sql/runtime/stream_scan.h"
 #include "sql/server/audit.h"
-#include "sql/server/bound_query.h"
+#include "sql/server/client_query.h"
 #include "sql/server/conditions.h"
 #include "sql/server/errors.h"
 #include "sql/server/migrated_tables.h"
@@ -36,10 +37,14 @@ using Operation = api::AclOperation;
 
 constexpr kafka::Milliseconds max_time_on_loop{2};
 
+// An id need only be unique, since it gives no right.
 std::string new_query_id(std::string_view prefix) {
-  std::uint64_t number = 0;
-  std::memcpy(&number, crypto::secure_random(sizeof(number)).data(), sizeof(number));
-  return fmt::format("{}_{}", prefix, number >> 1);
+  thread_local Random random = [] {
+    std::uint64_t seed = 0;
+    std::memcpy(&seed, crypto::secure_random(sizeof(seed)).data(), sizeof(seed));
+    return Random(seed);
+  }();
+  return fmt::format("{}_{}", prefix, random.next() >> 1);
 }
 
 // All push queries here work like ksqlDB's scalable ones. With this property, those that ksqlDB would run so get its
@@ -80,6 +85,10 @@ bool forgets_windows(const PersistentQuery* query) {
 bool is_small_lookup(const PullPlan& plan) {
   constexpr std::size_t few_keys = 16;
   return plan.keys && plan.keys->size() <= few_keys && !plan.table->window;
+}
+
+pg::Parameters binding_mode(const Exprs& parameters) {
+  return parameters.empty() ? pg::Parameters::bound : pg::Parameters::open;
 }
 
 class QueryRequest {
@@ -530,7 +539,7 @@ class QueryRequest {
       Json& settings = body.add("sessionSettings", Json::object());
       for (const auto& [name, value] : session_.system->snapshot().settings()) settings.add(name, value);
     }
-    if (session_.binding != nullptr) add_binding(body, *session_.binding, !parameters_.empty());
+    if (session_.binding != nullptr) add_binding(body, *session_.binding, binding_mode(parameters_));
     return body;
   }
 
@@ -572,10 +581,10 @@ class QueryRequest {
   OpenQueryPtr open_ = std::make_shared<OpenQuery>();  // null once a task has it
 };
 
-SqlResult<Statement> parse_again(const Session& session, const Statement& statement, bool opens_parameters) {
+SqlResult<Statement> parse_again(const Session& session, const Statement& statement, pg::Parameters parameters) {
   if (session.binding == nullptr)
     return parse_statement({statement.text, statement.start}, nullptr, session.engine().catalog().view_lookup());
-  HW_ASSIGN(BoundQuery query, parse_bound_query(session, statement.text, opens_parameters));
+  HW_ASSIGN(ClientQuery query, parse_client_query(session, statement.text, parameters));
   return std::move(query.statement);
 }
 
@@ -587,7 +596,7 @@ SqlResult<void> run_request(Session& session, const Statement& statement, const 
   if (!statement.expands_views || session.state->sequence == sequence)
     return QueryRequest(session, statement, body, format, parameters).run();
   // A plain view may read its table's columns by other names now.
-  HW_ASSIGN(Statement present, parse_again(session, statement, !parameters.empty()));
+  HW_ASSIGN(Statement present, parse_again(session, statement, binding_mode(parameters)));
   set_session_zone(present, statement.query->session_zone);
   return QueryRequest(session, present, body, format, parameters).run();
 }
@@ -596,7 +605,9 @@ SqlResult<void> run_request(Session& session, const Statement& statement, const 
 SqlResult<void> run_forwarded_postgres(Session& session, const Json& body, const ResultFormat& format) {
   HW_ASSIGN(const pg::Binding binding, read_binding(body));
   session.binding = &binding;
-  HW_ASSIGN(BoundQuery query, parse_bound_query(session, body["sql"].text(), body.contains("opensParameters")));
+  HW_ASSIGN(ClientQuery query,
+            parse_client_query(session, body["sql"].text(),
+                               body.contains("opensParameters") ? pg::Parameters::open : pg::Parameters::bound));
   set_session_zone(query.statement, body["sessionZone"].text());
   if (body.contains("sessionSettings")) {
     Properties settings;

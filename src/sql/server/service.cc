@@ -143,9 +143,10 @@ class SqlService final : public services::Service {
         on_thread(statement));
     const auto query = [this](const ExchangePtr& it) { run_query(backend_, it); };
     for (const char* path : {"/query", "/query-stream"}) router.add_async("POST", path, query, on_thread(statement));
-    router.add_async("POST", forwarded_pull_path, query,
-                     on_thread(statement + " application schema partitions otherPartitions scan "
-                                           "stop sessionZone sessionSettings parameters"));
+    router.add_async(
+        "POST", forwarded_pull_path, query,
+        on_thread(statement + " application schema partitions otherPartitions scan "
+                              "stop sessionZone sessionSettings parameterTypes arguments opensParameters"));
     router.add_async("POST", "/inserts-stream", [this](const ExchangePtr& it) { run_inserts(backend_, it); },
                      {.run = http::Run::thread,
                       .body = http::Body::streamed,

@@ -39,6 +39,8 @@ constexpr std::string_view all_keywords[] = {
     "VALUES",       "VARCHAR",   "VARIABLES", "VIEW",       "WHEN",      "WHERE",       "WINDOW",    "WITH",
     "WITHIN"};
 
+constexpr std::string_view no_break_space = "\xC2\xA0";  // as pasted from a web page
+
 bool is_digit(char c) { return c >= '0' && c <= '9'; }
 char to_upper(char c) { return c >= 'a' && c <= 'z' ? static_cast<char>(c - 'a' + 'A') : c; }
 bool continues_utf8(char c) { return (static_cast<unsigned char>(c) & 0xC0U) == 0x80U; }
@@ -160,7 +162,7 @@ void Lexer::skip_blanks_and_comments() {
     std::size_t size = 0;
     if (at(0) == ' ' || (at(0) >= '\t' && at(0) <= '\r')) {
       size = 1;
-    } else if (rest_.starts_with("\xC2\xA0")) {  // a no-break space, as pasted from a web page
+    } else if (rest_.starts_with(no_break_space)) {
       size = 2;
     } else if (rest_.starts_with("\xEF\xBB\xBF")) {
       size = 3;
@@ -188,12 +190,15 @@ std::size_t Lexer::end_of_comment() const {
   return 0;
 }
 
-bool Lexer::is_letter(char c) const {
-  return (to_upper(c) >= 'A' && to_upper(c) <= 'Z') || c == '_' || (is_postgres_ ? (c & 0x80) != 0 : c == '@');
+bool Lexer::is_letter(std::size_t offset) const {
+  const char c = at(offset);
+  if ((to_upper(c) >= 'A' && to_upper(c) <= 'Z') || c == '_') return true;
+  if (c == '@') return !is_postgres_ || at(offset + 1) != '>';
+  return is_postgres_ && (c & 0x80) != 0 && !rest_.substr(offset).starts_with(no_break_space);
 }
 
 std::size_t Lexer::end_of_word(std::size_t offset) const {
-  while (is_letter(at(offset)) || is_digit(at(offset)) || (is_postgres_ && at(offset) == '$')) ++offset;
+  while (is_letter(offset) || is_digit(at(offset)) || (is_postgres_ && at(offset) == '$')) ++offset;
   return offset;
 }
 
@@ -215,7 +220,7 @@ Token Lexer::number() {
     size = exponent;
     skip_digits();
   }
-  if (kind == TokenKind::integer && is_letter(at(size))) return take(TokenKind::word, end_of_word(size));
+  if (kind == TokenKind::integer && is_letter(size)) return take(TokenKind::word, end_of_word(size));
   return take(kind, size);
 }
 
@@ -229,7 +234,7 @@ Token Lexer::quoted() {
 
 Token Lexer::after_dollar() {
   std::size_t size = 1;
-  while (is_letter(at(size)) || is_digit(at(size))) ++size;
+  while (is_letter(size) || is_digit(at(size))) ++size;
   if (is_digit(at(1))) {
     if (whole_number<std::uint16_t>(rest_.substr(1, size - 1)) > 0) return take(TokenKind::parameter, size);
   } else if (at(size) == '$') {
@@ -249,9 +254,9 @@ Token Lexer::next() {
     return take_escaped_string(after) ? take(TokenKind::string, rest_.size() - after.size())
                                       : take(TokenKind::unterminated, rest_.size());
   // A name may start with @.
-  if (rest_.starts_with("@>") || (rest_.starts_with("<@") && !is_letter(at(2)) && !is_digit(at(2))))
+  if (rest_.starts_with("@>") || (rest_.starts_with("<@") && (is_postgres_ || (!is_letter(2) && !is_digit(at(2))))))
     return take(TokenKind::symbol, 2);
-  if (is_letter(first)) return take(TokenKind::word, end_of_word(0));
+  if (is_letter(0)) return take(TokenKind::word, end_of_word(0));
   if (is_digit(first) || (first == '.' && is_digit(at(1)))) return number();
   if (first == '\'' || first == '"' || first == '`') return quoted();
   if (rest_.starts_with("/*")) return take(TokenKind::unterminated, rest_.size());

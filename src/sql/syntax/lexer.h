@@ -25,9 +25,9 @@ enum class TokenKind : std::uint8_t {
   end,
 };
 
-// In both, backticks quote names, and a name may begin with digits.
+// In both, backticks quote names, and a name may have @ and begin with digits.
 enum class Spelling : std::uint8_t {
-  ksql,      // with variables. A name may have @
+  ksql,      // with variables
   postgres,  // with parameters, E'\n', $$text$$ and nested comments. A name may have $, and letters beyond ASCII
 };
 
@@ -64,7 +64,7 @@ class Lexer {
   Token take(TokenKind kind, std::size_t size);
   void skip_blanks_and_comments();
   std::size_t end_of_comment() const;
-  bool is_letter(char c) const;
+  bool is_letter(std::size_t offset) const;
   std::size_t end_of_word(std::size_t offset) const;
   Token number();
   Token quoted();

@@ -108,6 +108,7 @@ class ExpressionParser {
   ExprPtr matched() {
     ExprPtr left = concatenation();
     const Position at = in_.position();
+    if (ExprPtr test = array_as_list(left, at)) return test;
     const bool is_regex = in_.peek().kind == TokenKind::symbol && in_.peek().text.contains('~');
     const bool negated = in_.accept("NOT");
     const ExprPtr test = is_regex ? regex_match(left, at) : range_test(left, at);
@@ -133,10 +134,10 @@ class ExpressionParser {
         {node(ExprKind::boolean_literal, at, is_all ? "true" : "false"), node(ExprKind::is_null, at, {}, {left})});
   }
 
-  // At ANY or ALL. A list within the list would make this search quadratic, so the engine computes that array.
+  // At the operator. A list within the list would make this search quadratic, so the engine computes that array.
   bool at_quantified_list() const {
-    if (!in_.peek(2).is("ARRAY") || !in_.peek(3).is("[")) return false;
-    std::size_t after = 4;
+    if (!in_.peek(3).is("ARRAY") || !in_.peek(4).is("[") || in_.peek(5).is("]")) return false;
+    std::size_t after = 5;
     for (int depth = 1; depth > 0 && in_.peek(after).kind != TokenKind::end && !in_.peek(after).is_any({"ANY", "ALL"});
          ++after)
       depth += int{in_.peek(after).is("[")} - int{in_.peek(after).is("]")};
@@ -145,9 +146,12 @@ class ExpressionParser {
 
   // PostgreSQL's `= ANY (array)` and `<> ALL (array)` become IN and NOT IN, which look up keys. Takes nothing and
   // returns null unless the array is a list or a constant.
-  ExprPtr array_as_list(const ExprPtr& left, bool is_all, Position at) {
+  ExprPtr array_as_list(const ExprPtr& left, Position at) {
+    if (in_.postgres() == nullptr || !in_.peek(2).is("(")) return nullptr;
+    const bool is_all = in_.peek().is_any({"<>", "!="}) && in_.peek(1).is("ALL");
+    if (!is_all && !(in_.peek().is("=") && in_.peek(1).is("ANY"))) return nullptr;
     TokenList& tokens = in_.tokens();
-    const std::size_t first = tokens.position() - 1;
+    const std::size_t first = tokens.position();
     const char* start = is_all ? "NOT IN (" : "IN (";
     std::vector<ExprPtr> args;
     if (at_quantified_list()) {
@@ -159,7 +163,7 @@ class ExpressionParser {
       tokens.seek(first + 3);
       std::optional<std::vector<ExprPtr>> elements = in_.postgres()->values().elements(in_);
       if (!elements) {
-        tokens.seek(first + 1);
+        tokens.seek(first);
         return nullptr;
       }
       args = std::move(*elements);
@@ -171,6 +175,8 @@ class ExpressionParser {
     const ExprPtr test = node(ExprKind::in_list, at, {}, std::move(args));
     return is_all ? node(ExprKind::logical_not, at, {}, {test}) : test;
   }
+
+  ValuePlace value_place() const { return query_.nesting == listed_nesting_ ? ValuePlace::in_list : ValuePlace::other; }
 
   std::vector<ExprPtr> listed() {
     const std::uint32_t outer = std::exchange(listed_nesting_, query_.nesting + 1);
@@ -189,8 +195,6 @@ class ExpressionParser {
       for (const char* token : {"(", "ARRAY", "[", "]", ")"}) in_.expect(token);
       return comparison_with_nothing(left, is_all, at);
     }
-    if (is_quantified && in_.postgres() != nullptr && op == (is_all ? "<>" : "="))
-      if (ExprPtr test = array_as_list(left, is_all, at)) return test;
     if (!is_quantified || !at_select(2))
       return node(ExprKind::comparison, at, op, {left, in_.peek().is("NOT") ? negation() : matched()});
     in_.take();
@@ -464,8 +468,7 @@ class ExpressionParser {
 
   ExprPtr string_literal(Position at) {
     if (in_.postgres() != nullptr && in_.peek(1).is("::"))
-      if (ExprPtr constant = in_.postgres()->values().typed_string(in_, query_.nesting == listed_nesting_))
-        return constant;
+      if (ExprPtr constant = in_.postgres()->values().typed_string(in_, value_place())) return constant;
     ExprPtr literal = node(ExprKind::string_literal, at, in_.string());
     skip_default_collation();
     return literal;
@@ -522,7 +525,7 @@ class ExpressionParser {
     const Position at = in_.position();
     if (in_.peek().is_number()) return number("", at);
     if (in_.peek().kind == TokenKind::parameter)
-      return in_.postgres()->values().parameter(in_, query_.clause, query_.nesting == listed_nesting_);
+      return in_.postgres()->values().parameter(in_, query_.clause, value_place());
     skip_qualifiers(in_);
     if (at_interval(in_)) return read_interval(in_);
     if (in_.peek().kind == TokenKind::string) return string_literal(at);

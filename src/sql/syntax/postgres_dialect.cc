@@ -64,7 +64,7 @@ std::string PostgresDialect::name_of_last(const TokenList& in) {
 
 const PostgresDialect::Names& PostgresDialect::names(const TokenList& in) {
   if (names_) return *names_;
-  Names& found = names_.emplace();
+  Names& found = names_.emplace(Names{});
   for (std::span<const Token> rest = in.all(); !rest.empty(); rest = rest.subspan(1)) {
     found.has_with = found.has_with || rest[0].is("WITH");
     if (is_dotted(rest) && !rest[3].is(".")) found.qualified.emplace(rest[0].value(), rest[2].value());
@@ -174,7 +174,7 @@ bool at_doubled_subquery(const TokenCursor& in) {
 
 bool at_interval_cast(const TokenCursor& in) {
   return in.postgres() != nullptr && in.peek().kind == TokenKind::string && in.peek(1).is("::") &&
-         in.peek(2).is("INTERVAL") && !in.peek(3).is("[") &&
+         in.peek(2).is("INTERVAL") && !in.peek(3).is("[") && !in.tokens().behind().is("ZONE") &&
          in.peek().unquoted().find_first_not_of(" +-.0123456789") != std::string::npos;
 }
 

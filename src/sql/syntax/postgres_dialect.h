@@ -18,18 +18,19 @@
 namespace highwater::sql {
 
 enum class Clause : std::uint8_t { other, where, row_count };
+enum class ValuePlace : std::uint8_t { other, in_list };
 
 // Turns parameters, and strings with a cast, into constants. It reports errors to the cursor.
 class ClientValues {
  public:
   virtual ~ClientValues() = default;
 
-  // At a parameter. `is_listed` says that it is in the list of IN.
-  virtual ExprPtr parameter(TokenCursor& in, Clause clause, bool is_listed) = 0;
+  // At a parameter.
+  virtual ExprPtr parameter(TokenCursor& in, Clause clause, ValuePlace place) = 0;
   // At a parameter, where the tree holds a text and not an expression.
   virtual std::string text(TokenCursor& in) = 0;
   // At a string. Takes nothing and returns null unless a cast follows that PostgreSQL's input syntax decides.
-  virtual ExprPtr typed_string(TokenCursor& in, bool is_listed) = 0;
+  virtual ExprPtr typed_string(TokenCursor& in, ValuePlace place) = 0;
   // After the parenthesis of ANY. Takes nothing and returns nothing unless the whole operand is a constant array.
   virtual std::optional<std::vector<ExprPtr>> elements(TokenCursor& in) = 0;
 };

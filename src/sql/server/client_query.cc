@@ -1,14 +1,14 @@
-#include "sql/server/bound_query.h"
+#include "sql/server/client_query.h"
 
 #include "common/foundation/crypto/base64.h"
 
 namespace highwater::sql {
 
-void add_binding(Json& body, const pg::Binding& binding, bool opens_parameters) {
+void add_binding(Json& body, const pg::Binding& binding, pg::Parameters parameters) {
   Json& types = body.add("parameterTypes", Json::array());
   for (const Oid type : binding.types) types.push(std::int64_t{type});
   body.add("arguments", crypto::encode_base64(pg::Arguments{binding.values, {}}.encode()));
-  if (opens_parameters) body.add("opensParameters", true);
+  if (parameters == pg::Parameters::open) body.add("opensParameters", true);
 }
 
 SqlResult<pg::Binding> read_binding(const Json& body) {
@@ -24,18 +24,17 @@ SqlResult<pg::Binding> read_binding(const Json& body) {
   return binding;
 }
 
-SqlResult<BoundQuery> parse_bound_query(const Session& session, std::string_view text, bool opens_parameters) {
+SqlResult<ClientQuery> parse_client_query(const Session& session, std::string_view text, pg::Parameters parameters) {
   if (text.size() > max_statement_bytes) return invalid("The query is too long.");
-  pg::PgResult<pg::ParsedStatement> parsed =
-      session.parse_postgres(text, opens_parameters ? pg::Parameters::open : pg::Parameters::bound);
+  pg::PgResult<pg::ParsedStatement> parsed = session.parse_postgres(text, parameters);
   if (!parsed) {
     const bool is_busy = parsed.error().code == pg::sqlstate::configured_limit;
     return std::unexpected(Error{is_busy ? ErrorKind::too_many : ErrorKind::invalid, parsed.error().text});
   }
-  std::optional<std::vector<ExprPtr>> parameters = pg::constants_for(parsed->open, *session.binding);
-  if (parsed->statement.kind != StatementKind::select || !parameters)
+  std::optional<std::vector<ExprPtr>> constants = pg::constants_for(parsed->open, *session.binding);
+  if (parsed->statement.kind != StatementKind::select || !constants)
     return invalid("The forwarded statement is not a query, or lacks a parameter.");
-  return BoundQuery{std::move(parsed->statement), std::move(*parameters)};
+  return ClientQuery{std::move(parsed->statement), std::move(*constants)};
 }
 
 }  // namespace highwater::sql

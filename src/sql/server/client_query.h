@@ -8,14 +8,14 @@
 
 namespace highwater::sql {
 
-void add_binding(Json& body, const pg::Binding& binding, bool opens_parameters);
+void add_binding(Json& body, const pg::Binding& binding, pg::Parameters parameters);
 SqlResult<pg::Binding> read_binding(const Json& body);
 
-struct BoundQuery {
+struct ClientQuery {
   Statement statement;
   std::vector<ExprPtr> parameters;  // for the open ones
 };
 // With the session's binding. The statement must be a SELECT.
-SqlResult<BoundQuery> parse_bound_query(const Session& session, std::string_view text, bool opens_parameters);
+SqlResult<ClientQuery> parse_client_query(const Session& session, std::string_view text, pg::Parameters parameters);
 
 }  // namespace highwater::sql
