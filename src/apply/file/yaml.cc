@@ -15,9 +15,9 @@
 #include <sstream>
 
 #include "common/foundation/base/nearest_word.h"
-#include "common/foundation/base/saved_text.h"
 #include "common/foundation/base/try.h"
 #include "common/foundation/base/utf8.h"
+#include "common/foundation/base/utf8_text.h"
 #include "common/foundation/base/whole_number.h"
 
 namespace highwater::declared {
@@ -222,13 +222,13 @@ Result<std::string> read_text_file(const std::string& path) {
   if (file != stdin) static_cast<void>(std::fclose(file));
   if (error != 0) return failure(fmt::format("Cannot read {}: {}", path, std::strerror(error)));
   if (bytes.size() > max_file_bytes) return failure(path + " is larger than 64 MiB: split it");
-  const auto saved = decode_saved_text(bytes);
+  const auto saved = decode_utf8_file(bytes);
   if (!saved) return failure(fmt::format("{}: {}", path, saved.error().text));
   std::string text;
-  for (std::string_view rest = saved->text; !rest.empty();) {
+  for (std::string_view rest = *saved; !rest.empty();) {
     const std::optional<CodePoint> point = first_code_point(rest);
     if (!point || point->value == 0 || point->value == 0x1A)
-      return failure(fmt::format("{}, line {}: this is not UTF-8 text; save the file in that encoding", path,
+      return failure(fmt::format("{}, line {}: this is not text, but has a zero or end-of-file byte", path,
                                  std::ranges::count(text, '\n') + 1));
     if (!rest.starts_with("\r\n")) text += rest[0] == '\r' ? "\n" : rest.substr(0, point->bytes);
     rest.remove_prefix(point->bytes);

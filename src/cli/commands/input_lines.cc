@@ -70,6 +70,7 @@ Outcome<std::optional<InputRecord>> InputLines::read(std::string line) {
         "The input looks like the output of `consume --json`. To copy the records, add --input json; to write each "
         "whole line as a value, --input text.");
   if (codec_ != nullptr && line.find_first_not_of(" \t") == std::string::npos) return std::nullopt;
+  if (format_.separator && line.empty()) return std::nullopt;
   if (format_.separator && !line.contains(*format_.separator))
     return terse(
         fmt::format("Line {} has no '{}' after its key. Records without a key need --input json, or no --keys.",

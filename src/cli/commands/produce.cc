@@ -14,8 +14,8 @@
 #include "cli/record_io/outbox.h"
 #include "cli/record_io/standard_input.h"
 #include "client/admin/key_placement.h"
-#include "common/foundation/base/saved_text.h"
 #include "common/foundation/base/try.h"
+#include "common/foundation/base/utf8_text.h"
 #include "common/foundation/base/whole_number.h"
 #include "common/io/linux/clock.h"
 #include "common/program/launcher/service_verbs.h"
@@ -171,16 +171,12 @@ class Writer final : private Outbox::Listener {
   const std::optional<Refusal>& refusal() const { return refusal_; }
 
  private:
-  // Values may be binary, so only a byte order mark says that the input is text.
   Outcome<void> remove_mark(std::string& line) const {
     if (reader_.number() > 0 || reader_.format().kind == LineFormat::Kind::bytes) return {};
-    if (!line.starts_with("\xEF\xBB\xBF") && !line.starts_with("\xFF\xFE") && !line.starts_with("\xFE\xFF")) return {};
-    Result<SavedText> saved = decode_saved_text(line);
-    if (!saved)
-      return terse(
-          fmt::format("The input cannot be read: {}. If it is binary, add --input bytes.", saved.error().text));
-    line = std::move(saved->text);
-    return {};
+    const Result<void> removed = remove_byte_order_mark(line);
+    if (removed) return {};
+    return terse(
+        fmt::format("The input cannot be read: {}. If it is binary, add --input bytes.", removed.error().text));
   }
   Outcome<std::optional<InputRecord>> read_placed(std::string line) {
     HW_TRY(remove_mark(line));

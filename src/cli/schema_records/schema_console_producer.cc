@@ -7,8 +7,8 @@
 
 #include "cli/kafka/console_producer/console_producer.h"
 #include "cli/schema_records/schema_properties.h"
-#include "common/foundation/base/saved_text.h"
 #include "common/foundation/base/try.h"
+#include "common/foundation/base/utf8_text.h"
 #include "common/foundation/base/whole_number.h"
 #include "common/foundation/json/json.h"
 #include "serde/registry/framing.h"
@@ -113,9 +113,9 @@ class PartWriter {
     if (!path) return std::nullopt;
     const auto bytes = tools::read_text_file(*path);
     if (!bytes) return config_exception(fmt::format("Error reading schema from {}: {}", *path, bytes.error().type));
-    const auto saved = decode_saved_text(*bytes);
+    const auto saved = decode_utf8_file(*bytes);
     if (!saved) return config_exception(fmt::format("Error reading schema from {}: {}", *path, saved.error().text));
-    return std::string(saved->text);
+    return *saved;
   }
 
   Outcome<void> read_schema(SchemaProperties& properties) {

@@ -2,9 +2,9 @@
 
 #include <algorithm>
 
-#include "common/foundation/base/saved_text.h"
 #include "common/foundation/base/try.h"
 #include "common/foundation/base/utf8.h"
+#include "common/foundation/base/utf8_text.h"
 #include "connect/api/config.h"
 
 namespace highwater::connect {
@@ -43,6 +43,7 @@ Result<Json> parse_connector_file(std::string_view bytes) {
   if (text.empty()) return failure("the file is empty");
   // No key begins with these: it is JSON, possibly in an array, after a comment or in a Markdown fence.
   if (std::string_view("{[/`").contains(text.front())) {
+    HW_TRY(check_utf8(blanked));
     HW_ASSIGN(auto parsed, Json::parse(blanked, {.allow_comments = true}));
     if (!parsed.is_object()) return failure("the JSON must be one object, for one connector");
     json = std::move(parsed);

@@ -8,10 +8,10 @@
 #include <utility>
 #include <vector>
 
-#include "common/foundation/base/saved_text.h"
 #include "common/foundation/base/secret_text.h"
 #include "common/foundation/base/try.h"
 #include "common/foundation/base/utf8.h"
+#include "common/foundation/base/utf8_text.h"
 #include "common/http/url.h"
 #include "common/program/text_file.h"
 #include "connect/api/config.h"
@@ -393,8 +393,7 @@ Result<void> change_offsets(const Endpoint& endpoint, const Arguments& arguments
   const auto path = arguments.text("--set");
   if (path) {
     HW_ASSIGN(const std::string bytes, program::read_text_file(*path == "-" ? "/dev/stdin" : *path));
-    auto parsed =
-        connect::and_then(decode_saved_text(bytes), [](const SavedText& saved) { return Json::parse(saved.text); });
+    auto parsed = connect::and_then(decode_utf8_file(bytes), [](const std::string& text) { return Json::parse(text); });
     if (!parsed) return failure(*path + ": " + parsed.error().text);
     body = std::move(*parsed);
   }

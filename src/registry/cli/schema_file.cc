@@ -8,8 +8,8 @@
 #include <cstring>
 #include <utility>
 
-#include "common/foundation/base/saved_text.h"
 #include "common/foundation/base/utf8.h"
+#include "common/foundation/base/utf8_text.h"
 #include "common/foundation/base/whole_number.h"
 #include "common/http/message.h"
 
@@ -37,11 +37,10 @@ Result<std::string> read_text(const std::string& path) {
   if (file != stdin) std::fclose(file);
   if (error != 0) return failure(fmt::format("Cannot read {}: {}.", path, std::strerror(error)));
   if (bytes.size() > max_file_bytes) return failure(fmt::format("{} is too large for a schema.", path));
-  auto saved = decode_saved_text(bytes);
+  const auto saved = decode_utf8_file(bytes);
   if (!saved) return failure(fmt::format("{}: {}", path, saved.error().text));
-  if (!is_utf8(saved->text)) return failure(fmt::format("{} is not UTF-8: save it in that encoding.", path));
-  if (saved->text.find_first_not_of(" \t\r\n") == std::string::npos) return failure(fmt::format("{} is empty.", path));
-  return with_line_feeds(saved->text);
+  if (saved->find_first_not_of(" \t\r\n") == std::string::npos) return failure(fmt::format("{} is empty.", path));
+  return with_line_feeds(*saved);
 }
 
 bool is_avro(const Json& json) {

@@ -7,9 +7,9 @@
 #include <istream>
 #include <system_error>
 
-#include "common/foundation/base/saved_text.h"
 #include "common/foundation/base/try.h"
 #include "common/foundation/base/utf8.h"
+#include "common/foundation/base/utf8_text.h"
 #include "sql/syntax/lexer.h"
 
 namespace highwater::sql {
@@ -20,8 +20,7 @@ Result<void> check_encoding(std::string_view text) {
   if (is_utf8(text)) return {};
   Lexer lexer(text);
   for (Token token = lexer.next(); token.kind != TokenKind::end; token = lexer.next())
-    if (!is_utf8(token.text))
-      return failure(fmt::format("line {} is not UTF-8 or UTF-16: save the file as UTF-8", token.position.line));
+    if (!is_utf8(token.text)) return failure(fmt::format("line {} {}", token.position.line, not_utf8_predicate));
   return {};
 }
 

@@ -9,7 +9,7 @@
 #include <fstream>
 #include <system_error>
 
-#include "common/foundation/base/saved_text.h"
+#include "common/foundation/base/utf8_text.h"
 #include "sql/syntax/error.h"
 #include "sql/testing/case_runner.h"
 
@@ -39,8 +39,8 @@ Result<std::vector<Json>> load_cases(const std::string& path) {
       return failure(fmt::format("the file is larger than {} MiB", max_file_bytes >> 20));
   }
   if (!file.eof()) return failure("cannot read the file: " + std::generic_category().message(errno));
-  HW_ASSIGN(const SavedText saved, decode_saved_text(bytes));
-  HW_ASSIGN(Json document, Json::parse(saved.text, {.max_values = 10'000'000, .allow_comments = true}));
+  HW_ASSIGN(const std::string text, decode_utf8_file(bytes));
+  HW_ASSIGN(Json document, Json::parse(text, {.max_values = 10'000'000, .allow_comments = true}));
   if (document["tests"].items().empty()) return failure(R"(the file has no cases: expected {"tests": [...]})");
   std::vector<Json> cases;
   for (Json& test : document.find("tests")->items()) {

@@ -8,6 +8,7 @@
 #include "common/auth/providers/references.h"
 #include "common/foundation/base/saved_text.h"
 #include "common/foundation/base/utf8.h"
+#include "toolkit/framework/console.h"
 #include "toolkit/framework/text_file.h"
 
 namespace highwater::tools {
@@ -48,6 +49,17 @@ std::optional<int> line_of_key(std::string_view text, std::string_view key) {
   return found;
 }
 
+// A password that works with Java's clients may depend on their reading, so it stays.
+void warn_of_utf8_values(const std::string& path, std::string_view text, const Properties& read) {
+  for (const auto& [key, typed] : parse_properties(text, TextEncoding::utf_8).value_or(Properties()))
+    if (const auto found = read.find(key); found != read.end() && found->second != typed)
+      complain(
+          "Warning: {} in {} is read as Latin-1, as Java does. For UTF-8, save the file with a byte order mark, or "
+          "write "
+          "such letters as \\uXXXX.\n",
+          printable(key), printable(path));
+}
+
 }  // namespace
 
 Outcome<Properties> read_properties_file(const std::string& path) {
@@ -58,6 +70,7 @@ Outcome<Properties> read_properties_file(const std::string& path) {
   Result<Properties> properties =
       parse_properties(*text, is_profile && is_utf8(*text) ? TextEncoding::utf_8 : TextEncoding::latin_1);
   if (!properties) return thrown("java.lang.IllegalArgumentException", path + ": " + properties.error().text);
+  if (!is_profile) warn_of_utf8_values(path, *text, *properties);
   properties->emplace(source_path_key, path);
   properties->emplace(source_text_key, std::move(*text));  // a pipe cannot be read again
   return std::move(*properties);

@@ -7,9 +7,9 @@
 #include <map>
 #include <span>
 
-#include "common/foundation/base/saved_text.h"
 #include "common/foundation/base/try.h"
 #include "common/foundation/base/utf8.h"
+#include "common/foundation/base/utf8_text.h"
 #include "common/foundation/base/whole_number.h"
 #include "common/foundation/crypto/base64.h"
 #include "common/foundation/json/json.h"
@@ -162,7 +162,7 @@ Result<void> read_place(std::string_view partition, std::string_view timestamp, 
 
 Result<void> check_text(std::string_view text) {
   if (is_utf8(text)) return {};
-  return failure("the text is not UTF-8. Save the file as UTF-8");
+  return failure(fmt::format("the text {}", not_utf8_predicate));
 }
 
 Result<ImportedRecord*> add_record(std::vector<ImportedRecord>& records, std::size_t line) {

@@ -37,6 +37,22 @@ class ProducerSettings(NodeTest):
         done = self.tool("kafka-console-producer", "--topic", "t", "--command-property", ROUND_ROBIN, data="line\n" * 30)
         self.assertEqual((done.stderr, self.ends()), ("", [10, 10, 10]))
 
+    def test_input_and_settings_as_editors_save_them(self) -> None:
+        def console(tool: str, *options: str, data: bytes = b"") -> subprocess.CompletedProcess[bytes]:
+            return subprocess.run([os.path.join(os.path.dirname(BINARY), tool), "--bootstrap-server", self.servers, "--topic", "t", *options],
+                                  input=data, capture_output=True, timeout=PATIENCE)
+
+        keyed = ("--reader-property", "parse.key=true")
+        self.assertEqual(console("kafka-console-producer", *keyed, data="a\tKöln\r\n".encode("utf-8-sig")).returncode, 0)
+        self.tool("highwater", "produce", "t", "-k", "\t", data="a\tBonn\n\n")
+        self.assertIn(b"iconv -f UTF-16", console("kafka-console-producer", data="x\n".encode("utf-16")).stderr)
+        self.assertIn(b"parse.key must be", console("kafka-console-producer", "--reader-property", 'parse.key="true"', data=b"a\tb\n").stderr)
+        self.assertIn(b"print.key must be", console("kafka-console-consumer", "--formatter-property", 'print.key="true"').stderr)
+        self.assertEqual(self.tool("highwater", "consume", "t", "-k", ":", "-e").stdout, "a:Köln\na:Bonn\n")
+        for encoding, warns in (("utf-8", True), ("utf-8-sig", False), ("latin-1", False)):
+            done = self.tool("kafka-topics", "--list", "--command-config", self.file("client.id=Köln\n", encoding))
+            self.assertEqual("is read as Latin-1" in done.stderr, warns, encoding)
+
     def test_batches_above_the_limit_of_the_topic_are_split(self) -> None:
         lines = ("x" * 200 + "\n") * 2000
         done = self.tool("kafka-console-producer", "--topic", "t", "--batch-size", "100000", data=lines)

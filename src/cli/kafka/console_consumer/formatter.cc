@@ -31,7 +31,12 @@ constexpr std::string_view layout_keys[] = {
 
 }  // namespace
 
-void Formatter::read_layout(const Properties& properties) {
+Outcome<void> Formatter::read_layout(const Properties& properties) {
+  // Apache's tool takes any other value for false.
+  for (const auto& [key, value] : properties)
+    if (const std::string word = lower_case(trimmed(value));
+        key.starts_with("print.") && std::ranges::count(layout_keys, key) > 0 && word != "true" && word != "false")
+      return thrown("org.apache.kafka.common.KafkaException", key + " must be true or false, without quotes");
   const auto flag = [&properties](std::string_view key, bool& value) {
     if (const auto found = properties.find(key); found != properties.end())
       value = lower_case(std::string(trimmed(found->second))) == "true";
@@ -53,11 +58,12 @@ void Formatter::read_layout(const Properties& properties) {
   text("null.literal", null_);
   flag("print.schema.ids", schema_ids_);
   text("schema.id.separator", id_separator_);
+  return {};
 }
 
 Outcome<Formatter> Formatter::make(const SchemaConsumer& schemas, Properties properties) {
   Formatter formatter;
-  formatter.read_layout(properties);
+  HW_TRY(formatter.read_layout(properties));
   const auto key_class = properties.find("key.deserializer");
   formatter.has_plain_keys_ =
       key_class != properties.end() && !key_class->second.starts_with("io.confluent.kafka.serializers.");
@@ -83,7 +89,7 @@ Outcome<Formatter> Formatter::make(std::string_view name, const Properties& prop
   Formatter formatter;
   formatter.coordinator_records_ = known->records;
   if (known->records) formatter.line_end_.clear();  // Apache's classes print nothing between records
-  formatter.read_layout(properties);
+  HW_TRY(formatter.read_layout(properties));
   formatter.key_deserializer_ = Deserializer::configure(properties, "key.deserializer");
   formatter.value_deserializer_ = Deserializer::configure(properties, "value.deserializer");
   formatter.headers_deserializer_ = Deserializer::configure(properties, "headers.deserializer");

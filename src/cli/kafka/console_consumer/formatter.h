@@ -26,7 +26,7 @@ class Formatter {
                       std::string& text, std::optional<std::int16_t> delivery_count = {}) const;
 
  private:
-  void read_layout(const Properties& properties);
+  Outcome<void> read_layout(const Properties& properties);
   Outcome<void> add_part(SchemaDecoder::Part part, std::string_view topic, const records::Record& record,
                          std::string& text) const;
   Outcome<void> add_value(const records::Nullable& value, const Deserializer& deserializer, std::string& text) const;

@@ -11,6 +11,7 @@
 #include "cli/record_io/outbox.h"
 #include "cli/record_io/standard_input.h"
 #include "common/foundation/base/try.h"
+#include "common/foundation/base/utf8_text.h"
 #include "common/foundation/base/whole_number.h"
 #include "toolkit/framework/console.h"
 #include "toolkit/framework/endings.h"
@@ -227,7 +228,10 @@ class Copier final : private Outbox::Listener {
     write_out(">");
     flush_out();
   }
-  Outcome<client::Message> read_message(std::string_view line) {
+  Outcome<client::Message> read_message(std::string line) {
+    if (const Result<void> removed = reader_.lines.line_number() == 0 ? remove_byte_order_mark(line) : Result<void>();
+        !removed)
+      return thrown("org.apache.kafka.common.KafkaException", "The input cannot be read: " + removed.error().text);
     Outcome<client::Message> message = reader_.lines.read(line);
     if (!message || !reader_.encoder) return message;
     const Outcome<void> encoded = reader_.encoder->encode(*message);
@@ -236,7 +240,7 @@ class Copier final : private Outbox::Listener {
                   fmt::format("Stopped at line {}: {}", reader_.lines.line_number(), encoded.error().text));
   }
   io::Task<void> send(std::string line) {
-    Outcome<client::Message> message = read_message(line);
+    Outcome<client::Message> message = read_message(std::move(line));
     if (!message) {
       refusal_ = message.error();
       co_return;

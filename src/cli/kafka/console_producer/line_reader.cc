@@ -14,9 +14,12 @@ std::unexpected<Refusal> refused(std::string text) {
   return thrown("org.apache.kafka.common.KafkaException", std::move(text));
 }
 
-bool is_true(const Properties& properties, std::string_view key) {
+// Apache's tool takes any other value for false.
+Outcome<bool> is_true(const Properties& properties, std::string_view key) {
   const auto found = properties.find(key);
-  return found != properties.end() && lower_case(std::string(trimmed(found->second))) == "true";
+  const std::string value = found == properties.end() ? "false" : lower_case(trimmed(found->second));
+  if (value == "true" || value == "false") return value == "true";
+  return refused(fmt::format("{} must be true or false, without quotes", key));
 }
 
 void take_text(const Properties& properties, std::string_view key, std::string& text) {
@@ -27,9 +30,9 @@ void take_text(const Properties& properties, std::string_view key, std::string& 
 
 Outcome<LineReader> LineReader::make(const Properties& properties) {
   LineReader reader;
-  reader.with_key_ = is_true(properties, "parse.key");
-  reader.with_headers_ = is_true(properties, "parse.headers");
-  reader.ignores_errors_ = is_true(properties, "ignore.error");
+  HW_ASSIGN(reader.with_key_, is_true(properties, "parse.key"));
+  HW_ASSIGN(reader.with_headers_, is_true(properties, "parse.headers"));
+  HW_ASSIGN(reader.ignores_errors_, is_true(properties, "ignore.error"));
   take_text(properties, "key.separator", reader.key_delimiter_);
   take_text(properties, "headers.delimiter", reader.headers_delimiter_);
   take_text(properties, "headers.separator", reader.headers_separator_);

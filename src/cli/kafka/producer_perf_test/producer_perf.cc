@@ -9,6 +9,7 @@
 #include "cli/record_io/interruption.h"
 #include "cli/record_io/outbox.h"
 #include "cli/record_io/pace.h"
+#include "common/foundation/base/utf8_text.h"
 #include "common/foundation/base/uuid.h"
 #include "toolkit/framework/arguments.h"
 #include "toolkit/framework/console.h"
@@ -118,14 +119,17 @@ Outcome<std::vector<std::string>> read_payloads(const Arguments& arguments) {
   const auto path = arguments.text("--payload-file");
   if (!path) return payloads;
   say("Reading payloads from: {}\n", std::filesystem::absolute(*path).string());
-  const Outcome<std::string> text = read_text_file(*path);
+  Outcome<std::string> text = read_text_file(*path);
   if (!text || text->empty())
     return thrown("java.lang.IllegalArgumentException", "File does not exist or empty file provided.");
+  if (const Result<void> removed = remove_byte_order_mark(*text); !removed)
+    return thrown("java.lang.IllegalArgumentException", fmt::format("{}: {}", *path, removed.error().text));
   std::string delimiter = arguments.text("--payload-delimiter").value_or("\n");
   if (delimiter == "\\n" || delimiter.empty()) delimiter = "\n";
   for (std::size_t begin = 0; begin < text->size();) {
     const std::size_t end = std::min(text->find(delimiter, begin), text->size());
     payloads.push_back(text->substr(begin, end - begin));
+    if (delimiter == "\n" && payloads.back().ends_with('\r')) payloads.back().pop_back();
     begin = end + delimiter.size();
   }
   say("Number of records read: {}\n", payloads.size());

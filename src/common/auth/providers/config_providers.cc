@@ -7,8 +7,8 @@
 #include <array>
 
 #include "common/auth/providers/real_path.h"
-#include "common/foundation/base/saved_text.h"
 #include "common/foundation/base/utf8.h"
+#include "common/foundation/base/utf8_text.h"
 #include "common/io/linux/identity/local_sources.h"
 #include "common/machines/sasl/jaas.h"
 #include "common/machines/sasl/text.h"
@@ -177,9 +177,8 @@ Result<std::string> ConfigProviders::look_up(std::string_view name, const Provid
   // The whole path is checked, because a file in the directory may be a link.
   auto text = read_file(provider, path + "/" + key);
   if (!text) return text;
-  auto saved = decode_saved_text(*text);
-  if (saved && is_utf8(saved->text)) return std::move(saved->text);
-  return failure(fmt::format("the text of {}/{} is not UTF-8", path, key));
+  auto saved = decode_utf8_file(*text);
+  return saved ? std::move(saved) : failure(fmt::format("{}/{}: {}", path, key, saved.error().text));
 }
 
 Result<ResolvedValue> ConfigProviders::resolve(std::string_view key, std::string_view value) const {

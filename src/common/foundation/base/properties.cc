@@ -7,9 +7,9 @@
 #include <optional>
 #include <utility>
 
-#include "common/foundation/base/saved_text.h"
 #include "common/foundation/base/unicode.h"
 #include "common/foundation/base/utf8.h"
+#include "common/foundation/base/utf8_text.h"
 
 namespace highwater {
 namespace {
@@ -246,7 +246,7 @@ Result<Properties> parse_properties(std::string_view bytes, TextEncoding encodin
     return failure(fmt::format("line {}: unexpected zero byte: the file is damaged, or not UTF-8",
                                1 + std::ranges::count(text.substr(0, zero), '\n')));
   if (saved->says_utf8) return Parser(text, TextEncoding::utf_8).parse();
-  if (encoding == TextEncoding::utf_8 && !is_utf8(text)) return failure("its text is not UTF-8");
+  if (encoding == TextEncoding::utf_8) HW_TRY(check_utf8(text));
   return Parser(text, encoding).parse();
 }
 

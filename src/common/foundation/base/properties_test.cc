@@ -40,7 +40,7 @@ TEST_CASE("properties of a reader are utf-8 and refused when they are not") {
   const auto read = parse_properties("a=\xC3\xA9\\\xE2\x82\xAC", TextEncoding::utf_8);
   REQUIRE(read.has_value());
   CHECK(*read == Properties{{"a", "\xC3\xA9\xE2\x82\xAC"}});
-  CHECK(parse_properties("a=\xE9", TextEncoding::utf_8).error().text == "its text is not UTF-8");
+  CHECK(parse_properties("a=\xE9", TextEncoding::utf_8).error().text.starts_with("line 1 is not UTF-8"));
 }
 
 TEST_CASE("properties that an editor saved with a mark are those of the clean file") {

@@ -2,6 +2,8 @@
 
 #include <doctest/doctest.h>
 
+#include "common/foundation/base/utf8_text.h"
+
 namespace highwater {
 namespace {
 
@@ -19,6 +21,11 @@ TEST_CASE("a mark is no part of the text, and text without one stays as it is") 
   CHECK(text_of("\xEF\xBB\xBFx=\xE9"sv).starts_with("it has a UTF-8 byte-order mark"));
   CHECK(text_of("a=\xE9"sv) == "as it came: a=\xE9");
   CHECK(text_of(""sv) == "as it came: ");
+}
+
+TEST_CASE("a file that must be UTF-8 is refused at the line that is not") {
+  CHECK(decode_utf8_file("\xEF\xBB\xBF\xC3\xA9"sv) == "\xC3\xA9");
+  CHECK(decode_utf8_file("\xC3\xA9\nK\xF6ln\n"sv).error().text == fmt::format("line 2 {}", not_utf8_predicate));
 }
 
 TEST_CASE("other encodings of Unicode are refused with the command that converts them") {

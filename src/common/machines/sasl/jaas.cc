@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "common/foundation/base/utf8.h"
+#include "common/foundation/base/utf8_text.h"
 #include "common/machines/sasl/text.h"
 
 namespace highwater::sasl {
@@ -58,8 +59,10 @@ class JaasParser {
   std::unexpected<Failure> missing(std::string_view what) const {
     const std::string_view before = text_.substr(0, text_.size() - rest_.size());
     const std::size_t line_start = before.rfind('\n') + 1;
-    return failure(fmt::format("line {}, column {}: expected {}", std::ranges::count(before, '\n') + 1,
-                               before.size() - line_start + 1, what));
+    const bool has_curly_quote = before.substr(line_start).contains("\u201c");
+    return failure(fmt::format("line {}, column {}: expected {}{}", std::ranges::count(before, '\n') + 1,
+                               before.size() - line_start + 1, what,
+                               has_curly_quote ? "; replace typographic quotes with straight ones" : ""));
   }
 
  private:
@@ -164,8 +167,8 @@ Result<LoginModule> parse_jaas_config(std::string_view text) {
 }
 
 Result<JaasSections> parse_jaas_file(std::string_view text, const Properties& system_properties) {
-  consume(text, "\xEF\xBB\xBF");
-  JaasParser parser(text);
+  HW_ASSIGN(const SavedText saved, decode_saved_text(text));
+  JaasParser parser(saved.text);
   JaasSections sections;
   while (!parser.at_end()) {
     const auto name = parser.word();
@@ -177,6 +180,8 @@ Result<JaasSections> parse_jaas_file(std::string_view text, const Properties& sy
       Result<LoginModule> entry = parser.login_module();
       if (!entry) return std::unexpected(entry.error());
       for (auto& [option, value] : entry->options) {
+        // A comment may be in any encoding.
+        if (!is_utf8(value)) return failure(fmt::format("the option {} {}", printable(option), not_utf8_predicate));
         if (!expand_properties(value, system_properties))
           return parser.missing("-Dname=value in KAFKA_OPTS for each ${name} of the preceding login module");
       }

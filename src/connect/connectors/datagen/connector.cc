@@ -7,8 +7,8 @@
 #include <cerrno>
 
 #include "common/foundation/base/nearest_word.h"
-#include "common/foundation/base/saved_text.h"
 #include "common/foundation/base/try.h"
+#include "common/foundation/base/utf8_text.h"
 #include "common/http/message.h"
 #include "connect/connectors/datagen/generator.h"
 #include "connect/connectors/datagen/quickstarts.h"
@@ -68,8 +68,7 @@ TaskResult<std::string> read_schema_file(const std::string& path, const TaskCont
     if (count < 0) return file_error("read", path, errno);
     bytes.append(chunk.data(), static_cast<std::size_t>(count));
     if (count > 0) continue;
-    HW_ASSIGN(auto saved, or_fatal(decode_saved_text(bytes), "Cannot read " + path + ": "));
-    return std::move(saved.text);
+    return or_fatal(decode_utf8_file(bytes), "Cannot read " + path + ": ");
   }
   return fatal(fmt::format("The schema {} is larger than {} MiB", path, serde::max_schema_bytes >> 20));
 }

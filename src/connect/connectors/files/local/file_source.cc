@@ -87,7 +87,7 @@ class FileSource final : public SourceTask {
     if (count < 0) return file_error("read", path_, errno);
     buffer_.resize(kept + static_cast<std::size_t>(count));
     if (position_ == 0 && (buffer_.starts_with("\xff\xfe") || buffer_.starts_with("\xfe\xff")))
-      return fatal(fmt::format("The file {} is UTF-16; save it as UTF-8", path_));
+      return fatal(fmt::format("The file {} is UTF-16; convert it with `iconv -f UTF-16 -t UTF-8`", path_));
     if (position_ == 0 && buffer_.starts_with(utf8_mark)) consume(utf8_mark.size());
     take_lines(batch);
     return {};
