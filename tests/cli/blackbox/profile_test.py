@@ -2,11 +2,13 @@
 
 import json
 import os
+import shutil
 import unittest
 from pathlib import Path
 from unittest import mock
 
 from tests.harness.cases.doc_runner import DocTest
+from tests.harness.releases import fixture
 
 FILE = "bootstrap.servers=127.0.0.1:1\nschema.registry.url=http://127.0.0.1:2\n"
 
@@ -52,6 +54,19 @@ class Profiles(DocTest):
             self.assertNotIn("setting", self.shell(f"highwater profile create copy --replace --from {self.profiles}/saved.properties"))
             self.assertEqual([(row["current"], row["brokers"]) for row in json.loads(self.shell("highwater profile --json"))],
                              [(False, ["127.0.0.1:1"]), (True, ["127.0.0.1:1"])])
+
+    def test_the_keys_that_earlier_releases_documented_are_accepted(self):
+        shutil.copytree(fixture("1.4.0", "profiles"), self.profiles)
+        self.enterContext(mock.patch.dict(os.environ, STORE_PASSWORD="example"))
+        self.assertEqual(self.listed(), {"kcat": False, "staging": True})
+        for name in self.listed():
+            file = self.profiles / f"{name}.properties"
+            text = file.read_text()
+            self.assertEqual(list(json.loads(self.shell(f"highwater profile show {name} --json"))["settings"]), [line.split("=")[0] for line in text.splitlines()])
+            self.shell(f"highwater profile create copy --replace --from {file}")
+            # A command checks the keys in their order, so it accepts all others before it refuses this one, and does not connect.
+            file.write_text(text + "zzz=1\n")
+            self.assertIn("has an unknown key. zzz is not", self.shell(f"! highwater topic --profile {name}"))
 
     def test_an_option_before_the_command_is_explained(self):
         for option in "--profile a", "--profile=a", "-b 127.0.0.1:1":
