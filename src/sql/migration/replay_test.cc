@@ -53,7 +53,8 @@ int replay_commands_of(const std::string& release) {
     if (command.query_id.empty()) continue;
     const PersistentQuery& query = engine.queries().at(command.query_id);
     CHECK(steps_of(query.plan->text()) == steps_of(stored["steps"].text()));
-    const Topology topology = persistent_topology(*query.plan, *query.target, {}).value();
+    const Topology topology =
+        persistent_topology(*query.plan, *query.target, {.topic_prefix = "_confluent-ksql-default_"}).value();
     CHECK(state_layout_of(topology.graph.describe().value().text()) == state_layout_of(stored["topology"].text()));
     if (query.plan->rules.expressions.is_postgres) ++typed;
     ++queries;
@@ -68,6 +69,7 @@ TEST_CASE("the commands of each release replay to the same steps, stores and top
   for (const char* release : {"1.0.0", "1.1.0", "1.2.0"}) CHECK(replay_commands_of(release) == 0);
   CHECK(replay_commands_of("1.3.0") == 7);
   CHECK(replay_commands_of("1.4.0") == 12);
+  CHECK(replay_commands_of("2.0.0") == 39);
 }
 
 TEST_CASE("a stored statement keeps the meaning that its release gave it") {
