@@ -6,7 +6,7 @@ import unittest
 from pathlib import Path
 
 from tests.connect.support.migrations import Migration
-from tests.fixtures.record import connectors
+from tests.fixtures.record import connectors, kept_settings, queries
 from tests.harness.cases.node_case import NodeTest
 from tests.harness.connect.connect_api import cluster_settings, consume, create, path_of, produce, status, wait_for_records, wait_for_states
 from tests.harness.connect.connector_fixture import worker_settings
@@ -119,6 +119,24 @@ class StoredByRelease110(NodeTest):
         self.assertEqual(written[-1]["properties"], written[-2]["properties"] | {"highwater.copy": "false"})
         self.assertEqual(config_of(worker, "kept"), written[-1]["properties"])
         self.assertNotIn("kept_settings", status(worker, "counter"))
+
+
+class StoredByRelease200(NodeTest):
+    def test_only_the_connectors_that_had_kept_settings_have_them(self):
+        unpack("2.0.0", "kept_settings", self.folder)
+        node = Node(self.folder, BINARY, queries.BROKER)
+        self.addCleanup(node.kill)
+        node.start()
+        platform = self.enterContext(Platform(BINARY, bootstrap=node.bootstrap))
+        registry = platform.start("registry")
+        worker = kept_settings.start_worker(platform, registry)
+        for name, shown, kept in ("shown", KEPT, KEPT), ("omitted", {}, KEPT), ("recent", {}, {}):
+            self.assertEqual(worker.put(path_of(name, "resume")).status, 202)
+            self.assertEqual(wait_for_states(worker, name, "RUNNING", "RUNNING").get("kept_settings", {}), kept)
+            self.assertEqual(config_of(worker, name), kept_settings.source(name) | shown)
+            self.assertEqual(worker.get(path_of(name, "tasks")).json()[0]["config"].get(OPTIONAL), kept.get(OPTIONAL))
+        standalone = kept_settings.start_standalone(platform, registry, self.folder)
+        self.assertNotIn("kept_settings", wait_for_states(standalone, "alone", "RUNNING", "RUNNING"))
 
 
 if __name__ == "__main__":

@@ -1,13 +1,17 @@
 """Three nodes whose files set no replication factor keep an acknowledged record when a disk is lost."""
 
 import contextlib
+import re
 import unittest
+from pathlib import Path
 
+from tests.fixtures.record import queries
 from tests.harness.cases.node_case import NodeTest, run
 from tests.harness.clusters import Cluster, placement_of
 from tests.harness.faults import damage
-from tests.harness.node import BOTH
+from tests.harness.node import BOTH, Node
 from tests.harness.paths import BINARY
+from tests.harness.releases import unpack
 from tests.harness.waiting import PATIENCE, until
 from tests.harness.wire.config_requests import BROKER, TOPIC, describe
 from tests.harness.wire.kafka_wire import Connection, fetch_when_led, produce_when_led
@@ -57,6 +61,27 @@ class DefaultReplication(NodeTest):
         cluster.start()
         self.create(cluster.nodes[1], "single")
         self.assertEqual(len(until(PATIENCE, "the topic", lambda: placement_of(cluster, "single").replicas)), 1)
+
+    def test_the_marks_of_release_2_0_0_give_three_replicas_and_the_stated_minimum(self):
+        unpack("2.0.0", "kept_settings", self.folder)
+        first = Node(self.folder, BINARY, queries.BROKER)
+        self.addCleanup(first.kill)
+        first.start().wait_for("Kafka Server started")
+        cluster_id = re.search(r"cluster\.id=(.*)", Path(first.data, "meta.properties").read_text())[1]
+        for number in 2, 3:
+            node = Node(f"{self.folder}/{number}", BINARY, queries.BROKER | {"controller.quorum.bootstrap.servers": first.controller},
+                        number=number, roles="broker", in_cluster=True)
+            self.addCleanup(node.kill)
+            node.format_options = []
+            node.format(cluster_id)
+            node.start().wait_for("Kafka Server started")
+        self.create(node, "orders")
+        with Connection(node.port) as client:
+            until(PATIENCE, "the topic", lambda: client.metadata(["orders"], create=False)[1]["orders"][0] == 0)
+        shown = until(PATIENCE, "its description", lambda: re.search(r"ReplicationFactor: (\d)", run("topics", "--describe", "--topic", "orders",
+                                                                                                    "--bootstrap-server", node.bootstrap).stdout))
+        self.assertEqual(shown[1], "3")
+        self.assertEqual(self.setting(node, TOPIC, "orders", "min.insync.replicas"), "1")
 
 
 if __name__ == "__main__":
