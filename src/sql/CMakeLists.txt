@@ -24,7 +24,7 @@ highwater_module(sql/pull
   DEPS serde/datetime sql/catalog sql/execution sql/expression sql/formats sql/plan sql/syntax sql/types streams/operators)
 highwater_module(sql/pgwire COLD PARSER
   DEPS common/foundation/json serde/datetime sql/catalog sql/expression sql/functions sql/syntax sql/types
-  HOT_FILES copy encode message)
+  HOT_FILES call connection copy encode message prepared results)
 highwater_module(sql/pgwire/catalog COLD PARSER
   DEPS common/foundation/json sql/catalog sql/functions sql/pgwire sql/pull sql/syntax sql/types)
 highwater_module(sql/runtime
@@ -41,7 +41,7 @@ highwater_module(sql/server COLD
   DEFINITIONS HIGHWATER_VERSION="${PROJECT_VERSION}"
   HOT_FILES conditions inserts object_splitter open_queries postgres_.* prepared_queries print queries read_cut result_writer
     streamed_results upstream
-  ADMIN_FILES assertions connectors .*database_sources? definition_.* descriptions headless listings owner_routes queries_file source_.* topic_uses)
+  ADMIN_FILES assertions connectors .*database_sources? definition_.* descriptions headless listings owner_routes queries_file scan_text source_.* topic_uses)
 highwater_module(sql/testing ADMIN
   DEPS common/foundation/crypto common/foundation/json serde/datetime sql/catalog sql/engine sql/execution sql/formats sql/plan sql/syntax
     streams/driver

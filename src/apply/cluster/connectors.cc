@@ -52,6 +52,9 @@ bool is_mirror(const Current& connector) {
   return type.ends_with("MirrorConnector") || type == "Mirror";
 }
 
+// DROP SOURCE must find the slot that CREATE SOURCE has named.
+bool is_of_sql_source(const Current& connector) { return connector.config.contains("highwater.sql.source"); }
+
 std::string path_of(const std::string& name) { return "/connectors/" + http::escape(name); }
 
 Result<std::map<std::string, Current>> read_connectors(const Service& connect) {
@@ -250,6 +253,9 @@ void plan_update(Planner& planner, const Site& site, const std::string& name, co
 void plan_connector(Planner& planner, const Site& site, const std::string& name, const Connector& connector) {
   const Current* const current = site.connectors.contains(name) ? &site.connectors.at(name) : nullptr;
   const std::string object = "connector " + name;
+  if (current != nullptr && is_of_sql_source(*current))
+    return planner.findings.error(connector.place,
+                                  object + " belongs to a source of the SQL server: remove it from the file");
   const std::size_t earlier_errors = planner.findings.errors.size();
   Json config = current != nullptr ? current->config : Json::object({{"name", name}});
   std::vector<std::string> details;
@@ -301,7 +307,7 @@ void prune_connectors(Planner& planner, const Site& site) {
   std::vector<std::string> kept;
   for (const auto& [name, connector] : site.connectors) {
     if (planner.wanted.connectors.contains(name) || !planner.wanted.scope.covers_name(name) ||
-        planner.wanted.unmanaged_connectors.contains(name) || is_mirror(connector))
+        planner.wanted.unmanaged_connectors.contains(name) || is_mirror(connector) || is_of_sql_source(connector))
       continue;
     if (!site.is_pruned) {
       kept.push_back(name);
@@ -381,12 +387,14 @@ Result<void> export_connectors(Exporter& exporter) {
   if (!sites) return std::unexpected(sites.error());
   for (const std::string& warning : clusters->warnings()) exporter.findings.note("", warning);
   exporter.state.sections.insert("connectors");
-  std::vector<std::string> mirrors, denied, of_users, namesakes;
+  std::vector<std::string> mirrors, of_sources, denied, of_users, namesakes;
   for (const Site& site : *sites) {
     for (const auto& [name, current] : site.connectors) {
       if (!exporter.state.scope.covers_name(name)) continue;
       const ConnectCluster* const holder = clusters->find(name).value_or(nullptr);
-      if (is_mirror(current) || !current.config.is_object()) {
+      if (is_of_sql_source(current)) {
+        of_sources.push_back(name);
+      } else if (is_mirror(current) || !current.config.is_object()) {
         (is_mirror(current) ? mirrors : denied).push_back(name);
       } else if (exporter.state.connectors.contains(name) || (holder != nullptr && holder != &site.cluster)) {
         namesakes.push_back(name + " on " + site.name);
@@ -397,6 +405,7 @@ Result<void> export_connectors(Exporter& exporter) {
     }
   }
   exporter.leave_out("these connectors", "another Connect cluster has a connector with the same name", namesakes);
+  exporter.leave_out("these connectors", "CREATE SOURCE creates them; run it before you apply the file", of_sources);
   exporter.leave_out("these mirrors", "they are managed with the command `highwater mirror`", mirrors);
   exporter.leave_out("these connectors", "you may not read their configuration", denied);
   exporter.leave_out("the owners of these connectors", user_owners_reason, of_users);

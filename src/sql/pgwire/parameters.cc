@@ -308,10 +308,11 @@ class ValueReader final : public ClientValues {
       return make_literal(ExprKind::boolean_literal, truth.value.as_bool() ? "true" : "false");
     }
     const bool is_whole_count = in.behind().is_any({"limit", "offset", "first", "next"});
+    const std::string_view code = in.behind().is("offset") ? sqlstate::invalid_offset : sqlstate::invalid_limit;
     HW_ASSIGN(const Constant count, take_parameter(in, oids::int8));
     const TypeKind kind = kind_of(count.type);
     if ((kind != TypeKind::integer && kind != TypeKind::bigint) || (is_whole_count && count.value.as_int() < 0))
-      return pg_error(sqlstate::invalid_parameter_value, "A number of rows must be an integer that is not negative.");
+      return pg_error(code, "A number of rows must be an integer that is not negative.");
     if (!values_.empty() && count.value.is_null()) return make_expr({});
     return make_literal(ExprKind::integer_literal, values_.empty() ? "1" : std::to_string(count.value.as_int()));
   }

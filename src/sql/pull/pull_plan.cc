@@ -315,6 +315,15 @@ class ScanSearch {
     plan.condition = plan.has_parameters ? with_values(where_, parameters) : where_;
     plan.tested_columns.clear();
     plan.selected_columns = selected_columns_;
+    if (std::optional<Row> key = plan.has_parameters ? sole_key(*plan.condition) : std::nullopt) {
+      plan.keys = std::vector<Row>{std::move(*key)};
+      plan.has_few_keys = true;
+      plan.where = {};
+      plan.ranges.reset();
+      plan.indexed.reset();
+      plan.cutoff.reset();
+      return {};
+    }
     if (plan.condition) {
       HW_ASSIGN(plan.where, bind_predicate(*plan.condition, noting_columns(scope_, plan.tested_columns), "WHERE"));
     }
@@ -348,6 +357,27 @@ class ScanSearch {
     OrderPtr own;  // may be null
     std::vector<OrderPtr> indexes;
   };
+
+  // If the condition is `key = literal`, and the entry with that key needs no test. Binding the test would take a
+  // sixth of a prepared lookup's time.
+  std::optional<Row> sole_key(const Expr& test) const {
+    if (key_columns_.size() != 1 || table_->kind != SourceKind::table || table_->is_system || table_->window ||
+        test.kind != ExprKind::comparison || test.text != "=" || test.args[0]->kind != ExprKind::column ||
+        test.args[0]->text != key_columns_[0].name)
+      return std::nullopt;
+    const Expr& given = *test.args[1];
+    const TypeKind kind = key_columns_[0].type.kind();
+    const bool is_integer = kind == TypeKind::integer || kind == TypeKind::bigint;
+    const Expr& literal = is_integer && given.kind == ExprKind::cast ? *given.args[0] : given;
+    if (literal.kind != ExprKind::string_literal && literal.kind != ExprKind::integer_literal) return std::nullopt;
+    Value key = KeyFinder(key_columns_, scope_.rules).value_of(0, given);
+    // A conversion may have changed the value.
+    const bool is_same =
+        !key.is_null() && (is_integer ? std::to_string(key.as_int()) == literal.text
+                                      : kind == TypeKind::string && literal.kind == ExprKind::string_literal &&
+                                            key.as_string() == literal.text);
+    return is_same ? std::optional(Row{std::move(key)}) : std::nullopt;
+  }
 
   // Those that may narrow the search.
   Orders orders_for(const ExprPtr& where) const {

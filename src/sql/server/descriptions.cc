@@ -9,6 +9,7 @@
 #include "sql/runtime/rows_topic.h"
 #include "sql/server/conditions.h"
 #include "sql/server/query_problems.h"
+#include "sql/server/scan_text.h"
 #include "sql/server/statements.h"
 
 namespace highwater::sql {
@@ -188,8 +189,8 @@ SqlResult<Json> query_description(const Session& session, const PersistentQuery&
   return json;
 }
 
-// For a query that cannot run continuously.
-SqlResult<Json> explain_pull_query(Session& session, const Statement& statement) {
+// For a query that reads stores, or cannot run continuously.
+SqlResult<Json> explain_pull_query(Session& session, const Statement& statement, const std::string& scans = {}) {
   HW_ASSIGN(const BoundQuery bound,
             bind_query(*statement.inner->query, session.engine().catalog(), session.properties(), QueryUse::pull));
   const auto plan = std::make_shared<Plan>(Plan{.analysis = bound.analysis});
@@ -206,7 +207,7 @@ SqlResult<Json> explain_pull_query(Session& session, const Statement& statement)
                             {"statementText", statement.inner->text},
                             {"fields", fields_json(plan->columns)},
                             {"rules", bound.rules.text()},
-                            {"executionPlan", tree_text(*bound.input)},
+                            {"executionPlan", scans + tree_text(*bound.input)},
                             {"queryType", "PULL"}});
   Json& sources = json.add("sources", Json::array());
   for (const auto& [alias, source] : bound.analysis.sources) sources.push(source->name);
@@ -360,6 +361,8 @@ SqlResult<Json> explain(Session& session, const Statement& statement) {
   } else if (statement.inner && statement.inner->kind == StatementKind::select) {
     query.statement = statement.inner->text;
     const Query& select = *statement.inner->query;
+    if (const auto pull = select.emit == Emit::none ? plan_pull(session, *statement.inner) : std::nullopt)
+      return explain_pull_query(session, statement, scans_text(*pull, session.engine().catalog()));
     SqlResult<PlanPtr> plan = plan_push_query(select, session.engine(), session.properties(), *session.clients);
     if (!plan && select.emit == Emit::none && plan.error().kind != ErrorKind::denied)
       return explain_pull_query(session, statement);

@@ -313,7 +313,7 @@ class QueryRequest {
     return respond(prefix, written_page(), [&](ResultWriter& writer) -> SqlResult<StreamedQueryPtr> {
       const RegistryPtr& registry = session_.registry;
       const std::vector<SourcePtr> topics = sources_of(*plan);
-      const auto goes_on = [&] { return writer.tick(); };
+      const auto goes_on = [&] { return writer.goes_on(); };
       HW_TRY(open_->is_pull ? prepare_pull(session_, {}, topics, goes_on) : check_push(session_, topics));
       AnswerCheck check(session_, {}, topics, statement_.query);
       if (open_->is_pull) {
@@ -391,11 +391,11 @@ class QueryRequest {
                                      const std::vector<SourcePtr>& topics, ResultWriter& writer,
                                      const std::function<SqlResult<void>()>& read_rows) {
     if (!is_forwarded() && !session_.never_waits)
-      HW_TRY(prepare_pull(session_, stores, topics, [&] { return writer.tick(); }));
+      HW_TRY(prepare_pull(session_, stores, topics, [&] { return writer.goes_on(); }));
     AnswerCheck check(session_, stores, topics, statement_.query);
     if (!is_forwarded()) {
       // It is asked before each wait.
-      const auto goes_on = [&] { return !session_.never_waits && writer.tick(); };
+      const auto goes_on = [&] { return !session_.never_waits && writer.goes_on(); };
       HW_ASSIGN(condition_, check.before_rows(goes_on));
       HW_ASSIGN(cut_, choose_cut(session_, {stores, topics, is_lookup_ || session_.never_waits, reads_standbys(),
                                             deadline_, goes_on}));
@@ -633,12 +633,17 @@ bool PullPlans::may_be_short() const {
   return !scan.calls_functions && (scan.keys || scan.ranges || scan.indexed);
 }
 
+std::optional<PullPlans> plan_pull(Session& session, const Statement& select) {
+  const Json body;
+  return QueryRequest(session, select, body, {}).plan();
+}
+
 // The planner may treat a literal otherwise than an expression of its type.
 std::optional<PullPlans> plan_for_reuse(Session& session, const Statement& open, const Exprs& parameters,
                                         const Statement& written) {
   const Json body;
   std::optional<PullPlans> plans = QueryRequest(session, open, body, {}, parameters).plan();
-  const std::optional<PullPlans> own = plans ? QueryRequest(session, written, body, {}).plan() : std::nullopt;
+  const std::optional<PullPlans> own = plans ? plan_pull(session, written) : std::nullopt;
   if (own && schema_text(own->tree.columns) == schema_text(plans->tree.columns) &&
       std::ranges::equal(plans->tree.scans, own->tree.scans, is_same_scan))
     return plans;

@@ -19,6 +19,8 @@ struct PullPlans {
   bool may_be_short() const;
 };
 
+// Returns nothing unless it is a valid pull query on tables.
+std::optional<PullPlans> plan_pull(Session& session, const Statement& select);
 // `open` has parameters, and `written` has their values instead. Returns nothing unless they get the same plans.
 std::optional<PullPlans> plan_for_reuse(Session& session, const Statement& open, const Exprs& parameters,
                                         const Statement& written);

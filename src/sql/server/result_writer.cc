@@ -245,7 +245,9 @@ void ResultWriter::check_answer() {
   if (buffer_.size() > before) next_repetition_ = io::deadline_after(warning_repetition_interval);
 }
 
-bool ResultWriter::tick() {
+bool ResultWriter::tick() { return goes_on() && continues(); }
+
+bool ResultWriter::goes_on() {
   if (deadline_ && io::has_passed(*deadline_)) error_ = would_wait().error();
   if (answer_ && continues() && io::has_passed(next_check_)) check_answer();
   if (buffer_.empty() && io::has_passed(keep_alive_)) {
@@ -253,7 +255,7 @@ bool ResultWriter::tick() {
     if (is_streamed_ && is_wrapped()) buffer_ += '\n';
   }
   const bool flushes = is_streamed_ || (format_.items == Items::internal && io::has_passed(keep_alive_));
-  return (!flushes || buffer_.empty() || flush()) && continues() && !open_.exchange->is_closed();
+  return (!flushes || buffer_.empty() || flush()) && !open_.is_closed && !error_ && !open_.exchange->is_closed();
 }
 
 kafka::Milliseconds ResultWriter::until_next_tick() const {

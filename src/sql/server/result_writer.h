@@ -82,6 +82,8 @@ class ResultWriter final : public RowSink {
   // After start(). From then on, tick() tells such a client of each change.
   void follow(AnswerNotice notice);
   bool tick() override;
+  // As tick(), but for the time before the rows, when LIMIT 0 does not end the query yet.
+  bool goes_on();
   // Of a streamed result without rows.
   kafka::Milliseconds until_next_tick() const;
   // From now on, the result fails instead of beginning before finish(), and at the deadline.

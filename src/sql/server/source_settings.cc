@@ -139,6 +139,7 @@ void add_own_defaults(DatabaseSystem system, const std::string& name, std::strin
   config.insert({{"name", name},
                  {"topic.prefix", name},
                  {"highwater.copy", "true"},
+                 {"highwater.sql.source", name},
                  {"topic.creation.default.partitions", "1"},
                  {"topic.creation.default.replication.factor", "-1"}});
   if (system == DatabaseSystem::postgres) {
@@ -162,9 +163,9 @@ void add_own_defaults(DatabaseSystem system, const std::string& name, std::strin
 // The rest of the statement decides these, or the tables would be wrong with another value.
 SqlResult<void> check_may_set(const WithProperty& property, const Properties& config) {
   const std::string key = lower_case(property.name);
-  const bool is_fixed = key == "connector.class" || key == "highwater.copy" || key == "database.hostname" ||
-                        key == "database.port" || key == "database.dbname" || key == "database.user" ||
-                        key == "topic.creation.default.partitions" || key == "transforms" ||
+  const bool is_fixed = key == "connector.class" || key == "highwater.copy" || key == "highwater.sql.source" ||
+                        key == "database.hostname" || key == "database.port" || key == "database.dbname" ||
+                        key == "database.user" || key == "topic.creation.default.partitions" || key == "transforms" ||
                         (key.ends_with(".include.list") && config.contains(key));
   if (!is_fixed) return {};
   return invalid(fmt::format("WITH cannot set {}. The URI names the database, and FOR its tables. For other changes, "

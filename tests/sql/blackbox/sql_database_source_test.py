@@ -88,6 +88,13 @@ class OfPostgres(SourceTest):
         self.ours.query(f"CREATE SOURCE IF NOT EXISTS shop FROM POSTGRES '{self.uri}'")
         for statement in "DROP TABLE shop.orders", "DROP SCHEMA shop CASCADE", "CREATE VIEW shop.mine AS SELECT 1 AS n":
             self.assertIn("exactly the tables of source SHOP", self.error_of(statement))
+        services = ("-b", self.platform.bootstrap, "--connect", self.worker.url, "--sql", self.server.url)
+        exported = self.platform.command("export", *services)
+        self.assertNotIn("slot.name", exported.stdout)
+        self.assertIn("CREATE SOURCE creates them", exported.stderr)
+        self.assertEqual(self.platform.command("apply", "-", *services, "--prune", "connectors", input="connectors: {}").stdout, "No changes.\n")
+        edit = "connectors: {shop: {config: {connector.class: PostgresConnector, slot.name: other}}}"
+        self.assertIn("belongs to a source", self.platform.command("apply", "-", *services, input=edit).stderr)
 
         self.server.stop()
         self.database.run(f"""DROP TABLE empty; CREATE TABLE later (id int PRIMARY KEY); CREATE TABLE blank (id int PRIMARY KEY); INSERT INTO later VALUES (7);

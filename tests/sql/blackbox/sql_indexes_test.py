@@ -112,6 +112,9 @@ class Indexes(PostgresTest, ResultsTest):
         self.assertNotIn("WARNING", "".join(client.notices))
         self.assertEqual(client.query(ONLY_INDEXED), [["1"], ["3"]])
         self.assertEqual(client.query("SELECT indexdef FROM pg_indexes WHERE indexname = '3f2a'"), [['CREATE INDEX "3f2a" ON public.small USING btree (a)']])
+        for condition, access in (("a = 'x' ORDER BY id LIMIT 5", "1 range of the index `3F2A`, until it has 5 rows"), ("id IN ('1', '2')", "2 keys"),
+                                  ("id > '1'", "1 range of its key"), ("b = 1", "all rows")):
+            self.assertIn(f"Read SMALL: {access}", str(client.query(f"EXPLAIN SELECT id FROM small WHERE {condition}")))
         joined = "SELECT v.id FROM small s JOIN (SELECT 1) one ON s.id = '1' JOIN small v ON v.a = s.a AND 10 / v.b > 0 ORDER BY 1"
         self.assertEqual(client.query(joined), [["1"], ["3"]])
         client.query("INSERT INTO few (id, a, b) VALUES ('2', 'x', 5); DELETE FROM few WHERE id = '1'")

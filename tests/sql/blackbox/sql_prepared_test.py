@@ -57,6 +57,13 @@ class Plans(PreparedTest):
         eventually("shared tasks", lambda: all(self.ksql(f"EXPLAIN {query};", it)[0]["queryDescription"]["tasksMetadata"] for it in servers))
         self.assert_same_as_written(wire)
 
+    def test_limit_0_waits_for_a_view_as_any_query_does(self):
+        self.start()
+        wire = Wire(self, self.port)
+        self.create(wire, "limited")
+        self.assertEqual(wire.run("CREATE MATERIALIZED VIEW filling AS SELECT id, v FROM base") + wire.run("SELECT id FROM filling LIMIT $1", "0"), [])
+        self.assertEqual(wire.run(None, "-1"), ["2201W"])
+
     def test_a_kept_plan_follows_the_catalog_and_the_session(self):
         self.start()
         other, wire = Wire(self, self.port), Wire(self, self.port)

@@ -36,6 +36,8 @@ Keys selection_keys() {
        "a truncate event or a new snapshot so that the replicas stay correct; if that is not possible, fail the task. "
        "If false, only report a data gap in the status. Default: true, unless another setting asks for an event "
        "stream, as an outbox or skipped operations do; the status says which."},
+      {"highwater.sql.source", string, unset,
+       "The SQL source that has created this connector. `highwater apply` and `export` leave such a connector alone."},
       {"highwater.incomplete.tables", list, unset,
        "In copy mode, the task fails if it cannot capture some changes of a table. For the tables that "
        "match these regexes, it continues and reports a data gap in the status instead."},
