@@ -507,6 +507,11 @@ SqlResult<std::string> AnswerCheck::read_at(const streams::SharedCut& cut) {
 
 SqlResult<std::string> AnswerCheck::after_rows() { return verdict(find()); }
 
+SqlResult<std::string> AnswerCheck::once(const std::optional<streams::SharedCut>& cut) {
+  find();
+  return cut ? read_at(*cut) : verdict(found_);
+}
+
 SqlResult<std::string> AnswerCheck::while_pushing() {
   follow_state();
   for (const SourcePtr& source : topics_) {

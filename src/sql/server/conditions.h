@@ -29,6 +29,8 @@ class AnswerCheck {
   SqlResult<std::string> read_at(const streams::SharedCut& cut);
   // Afterwards. Is unavailable if a result has become partial meanwhile.
   SqlResult<std::string> after_rows();
+  // Instead of the three above, after rows that are sent only if the text is empty.
+  SqlResult<std::string> once(const std::optional<streams::SharedCut>& cut);
   // For a push query, at any time. Also fails if a source that a query wrote was dropped, because no row can follow.
   SqlResult<std::string> while_pushing();
   // For a server that has read its partitions for another one, which does not know of faults that are not committed.

@@ -254,12 +254,12 @@ class QueryRequest {
     return added.has_value();
   }
 
-  // It counts as a query only once it has its answer. The text of a warning may depend on rights that are not cached.
+  // It counts as a query only once it has its answer.
   SqlResult<void> respond_at_once(std::string_view prefix, Page page,
                                   const std::function<SqlResult<StreamedQueryPtr>(ResultWriter&)>& work) {
     ResultWriter writer(*open_, format_, page.limit, page.offset);
     writer.hurry(io::deadline_after(max_time_on_loop));
-    if (!work(writer) || writer.has_failed() || !condition_.empty()) return would_wait();
+    if (!work(writer) || writer.has_failed()) return would_wait();
     if (add_open_query(prefix)) writer.finish({});
     return {};
   }
@@ -386,19 +386,30 @@ class QueryRequest {
     return join_sentences(condition_, remarks_);
   }
 
+  // The text of a warning may depend on rights that are not cached, so a thread answers a query that needs one.
+  SqlResult<StreamedQueryPtr> answer_without_waiting(Columns columns, std::span<const PersistentQuery* const> stores,
+                                                     ResultWriter& writer,
+                                                     const std::function<SqlResult<void>()>& read_rows) {
+    HW_ASSIGN(cut_, choose_cut(session_, {stores, {}, true, reads_standbys(), deadline_, [] { return false; }}));
+    HW_TRY(writer.start(std::move(columns), ResultWriter::Delivery::buffered, notice_of(stores)));
+    HW_TRY(read_rows());
+    HW_ASSIGN(const std::string warning, AnswerCheck(session_, stores, {}, statement_.query).once(cut_.shared));
+    if (!warning.empty()) return would_wait();
+    return nullptr;
+  }
+
   // Writes the result of a pull query on these stores and topics, unless it would be partial or wrong.
   SqlResult<StreamedQueryPtr> answer(Columns columns, std::span<const PersistentQuery* const> stores,
                                      const std::vector<SourcePtr>& topics, ResultWriter& writer,
                                      const std::function<SqlResult<void>()>& read_rows) {
-    if (!is_forwarded() && !session_.never_waits)
-      HW_TRY(prepare_pull(session_, stores, topics, [&] { return writer.goes_on(); }));
+    if (session_.never_waits) return answer_without_waiting(std::move(columns), stores, writer, read_rows);
+    // It is asked before each wait.
+    const auto goes_on = [&] { return writer.goes_on(); };
+    if (!is_forwarded()) HW_TRY(prepare_pull(session_, stores, topics, goes_on));
     AnswerCheck check(session_, stores, topics, statement_.query);
     if (!is_forwarded()) {
-      // It is asked before each wait.
-      const auto goes_on = [&] { return !session_.never_waits && writer.goes_on(); };
       HW_ASSIGN(condition_, check.before_rows(goes_on));
-      HW_ASSIGN(cut_, choose_cut(session_, {stores, topics, is_lookup_ || session_.never_waits, reads_standbys(),
-                                            deadline_, goes_on}));
+      HW_ASSIGN(cut_, choose_cut(session_, {stores, topics, is_lookup_, reads_standbys(), deadline_, goes_on}));
     }
     if (cut_.shared) {
       HW_ASSIGN(condition_, check.read_at(*cut_.shared));
@@ -416,7 +427,6 @@ class QueryRequest {
     const SqlResult<std::string> late = check.after_rows();
     has_become_partial_ = !late;
     HW_TRY(late);
-    if (session_.never_waits && !late->empty()) return would_wait();
     if (condition_.empty() && !late->empty()) writer.add_late_notice(*late);
     return nullptr;
   }
@@ -653,7 +663,7 @@ std::optional<PullPlans> plan_for_reuse(Session& session, const Statement& open,
 SqlResult<void> run_planned(Session& session, const Statement& open, const PullPlans& plans, Exprs parameters,
                             const ResultFormat& format) {
   const LogStatePtr planned_for = session.state;
-  await_present_columns(session, *open.query);
+  if (!session.never_waits) await_present_columns(session, *open.query);
   if (session.state != planned_for) return unavailable("The catalog has changed.");
   const Json body;
   return QueryRequest(session, open, body, format, std::move(parameters)).run(plans);
